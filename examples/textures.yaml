@@ -12,11 +12,9 @@ base: bases/surfaces
 privacy:
   epsilon: 10
   delta: 1e-5
-prototypes:
-  clusters: 2
-  rounds: 4
-  noise_multiplier: 6
-  size: 16
+mixture:
+  format: 3
+  share: 0.8
 finetune:
   batch: 512
   steps: 100

@@ -88,7 +88,7 @@ var selfContained = []string{"demo", "audit", "chaos", "cluster trial", "bench r
 
 // unreachable has, for a flag, the functions and commands in which its message cannot appear or is right.
 var unreachable = []struct{ commands, holders, flags, why string }{
-	{"export|retrain", `sampling\..*`, "n|counts|classes|proportions|steps|threads|format|adapter|prototypes|shard|finish|where", "they leave these options of a sampling at their defaults"},
+	{"export|retrain", `sampling\..*`, "n|counts|classes|proportions|steps|threads|format|adapter|shard|finish|where", "they leave these options of a sampling at their defaults"},
 	{"retrain", "main.queue", "guidance|eta", "it leaves them at their defaults"},
 	{"coordinator|cluster (start|join)", `sampling\..*|jobs.CompleteRun|api.checkSource|runner.readReport`, ".*", "the sample or retrain that queued the job prints it"},
 	{"retrain", `(codec|annotation)\..*`, ".*", "it reads only samples.npz"},

@@ -30,7 +30,7 @@ func TestARunGoesOnInACluster(t *testing.T) {
 		t.Fatal(stderr)
 	}
 	command := []string{"run", config, "--test-seed", "7", "--out", out}
-	disturb(t, out, command, released(5))
+	disturb(t, out, command, released(mixtureSteps+3))
 	state := filepath.Join(out, "private", "state")
 	before, err := coordinator.ReadLedger(state)
 	if err != nil {
@@ -57,7 +57,7 @@ func TestARunGoesOnInACluster(t *testing.T) {
 		t.Errorf("the site tells what was spent: exit code %d\n%s%s", code, stdout, stderr)
 	}
 	o.ok("submit", config, "--continue", id, "--test-seed", "7", "--wait", "--out", there)
-	for _, name := range []string{"adapter.safetensors", "prototypes.safetensors"} {
+	for _, name := range []string{"adapter.safetensors", "mixture.safetensors"} {
 		if want, got := read(t, whole, "share", name), read(t, there, "share", name); !bytes.Equal(want, got) {
 			t.Errorf("%s is another one", name)
 		}
@@ -106,7 +106,7 @@ func TestARestoredRunGoesOnInACluster(t *testing.T) {
 		"site": func(t *testing.T, images string) (state, out string) {
 			state, out = t.TempDir(), t.TempDir()
 			register(t, state, "patients")
-			disturb(t, out, []string{"run", config, "--data", images, "--state", state, "--out", out}, released(6))
+			disturb(t, out, []string{"run", config, "--data", images, "--state", state, "--out", out}, released(mixtureSteps+4))
 			return state, out
 		},
 		"cluster": func(t *testing.T, images string) (state, out string) {

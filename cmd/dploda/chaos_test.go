@@ -42,7 +42,7 @@ func TestChaos(t *testing.T) {
 	}
 	r := chaosRun(t, "--seed", "3", "--duration", "1ns", "--workers", "2", "--job", job)
 	// The first job is always begun.
-	if r.Jobs != 1 || r.Steps != 42 || r.Charges != r.Steps+r.Lost || r.Releases < r.Steps || r.Artefacts < 3 {
+	if r.Jobs != 1 || r.Steps != mixtureSteps+40 || r.Charges != r.Steps+r.Lost || r.Releases < r.Steps || r.Artefacts < 3 {
 		t.Errorf("%+v", r)
 	}
 }

@@ -26,7 +26,7 @@ func TestALostClusterGoesOn(t *testing.T) {
 	images, state, out := privateImages(t, 11), t.TempDir(), t.TempDir()
 	register(t, state, "patients")
 	command := []string{"run", "testdata/private.yaml", "--data", images, "--state", state, "--out", out}
-	disturb(t, out, command, released(6))
+	disturb(t, out, command, released(mixtureSteps+4))
 	oldSecret, err := filepath.Glob(filepath.Join(state, "[0-9a-f]*.key"))
 	if err != nil || len(oldSecret) != 1 {
 		t.Fatalf("%v, %v", oldSecret, err)
@@ -116,7 +116,7 @@ func checkTensors(t *testing.T, state string) {
 			seen[s.Name] = true
 		}
 	}
-	if !seen["average.safetensors"] || !seen["weights.safetensors"] || !seen["prototypes.safetensors"] {
+	if !seen["average.safetensors"] || !seen["weights.safetensors"] || !seen["mixture.safetensors"] {
 		t.Errorf("the checkpoints have %v", seen)
 	}
 }

@@ -28,7 +28,7 @@ func privateComparison(t *testing.T) string {
 data: {kind: idx, class_names: [%s], nominal_size: 300}
 base: %q
 privacy: {domain: patients}
-methods: [direct, lora, lora+prototypes]
+methods: [direct, lora, lora+mixture]
 epsilons: [4]
 shares: [0.5]
 seeds: 1
@@ -94,7 +94,7 @@ func TestCompareGoesOnAfterKills(t *testing.T) {
 	register(t, state, "patients")
 	t.Run("too many images", func(t *testing.T) {
 		config, out := filepath.Join(t.TempDir(), "few.yaml"), t.TempDir()
-		text := strings.NewReplacer("size: 300", "size: 60", "[0.5]", "[0.5, 1]", "held_out: 0.4", "held_out: 0.05", "[4]", "[3]", ", lora, lora+prototypes", "").Replace(string(read(t, command[1])))
+		text := strings.NewReplacer("size: 300", "size: 60", "[0.5]", "[0.5, 1]", "held_out: 0.4", "held_out: 0.05", "[4]", "[3]", ", lora, lora+mixture", "").Replace(string(read(t, command[1])))
 		if err := os.WriteFile(config, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}

@@ -19,7 +19,7 @@ import (
 func encoderConfig(t *testing.T, encoder string) string {
 	path := tinyThere(t, "tiny.yaml")
 	text := strings.NewReplacer(
-		"prototypes: {clusters: 2, rounds: 2, noise_multiplier: 10}", "mixture: {format: 5, share: 0.3, components: 2}\nguide: {format: 5, share: 0.5, steps: 30, encoder_steps: 2, encoder: '"+encoder+"'}",
+		"mixture: {format: 3, share: 0.2, components: 1}", "mixture: {format: 6, share: 0.3, components: 2}\nguide: {format: 6, share: 0.5, steps: 30, encoder_steps: 2, encoder: '"+encoder+"'}",
 		"steps: 8", "steps: 2", "300", "60", "images: 20", "images: 10",
 	).Replace(string(read(t, path)))
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

@@ -32,9 +32,6 @@ and the base, and costs no privacy. The formats are
 			if opts.Out == "" || opts.Format == "" {
 				return terminal.Usage(errors.New("export needs a format and a folder: give --format diffusers, peft, npz or check, and --out DIR"))
 			}
-			if opts.Files.Run == "" && opts.Files.Adapter == "" {
-				f.unused(cmd, "they are a run's, and neither --run nor --adapter names one", "prototypes")
-			}
 			if opts.Format == sampling.ExportDiffusers || opts.Format == sampling.ExportPEFT {
 				f.unused(cmd, "files are copied and merged, and nothing is computed", "device")
 			}

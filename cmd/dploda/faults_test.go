@@ -25,6 +25,9 @@ type moment struct {
 	now  func(out string) bool
 }
 
+// mixtureSteps precede the fine-tuning in the tests' configs.
+const mixtureSteps = 11
+
 // released is when so many steps of all phases were.
 func released(steps int) moment {
 	return moment{fmt.Sprintf("after %d steps", steps), func(out string) bool {
@@ -33,9 +36,9 @@ func released(steps int) moment {
 	}}
 }
 
-// stored is when noised sums of a phase are on disk, at the earliest before
+// summed is when noised sums of a phase are on disk, at the earliest before
 // the Commit that names the last of them.
-func stored(phase string, sums int) moment {
+func summed(phase string, sums int) moment {
 	return moment{fmt.Sprintf("with %d sums of %s", sums, phase), func(out string) bool {
 		files, _ := filepath.Glob(filepath.Join(out, "private", "state", "runs", "*", phase, "sums", "*.dploda"))
 		return len(files) >= sums
@@ -96,13 +99,13 @@ func finish(t *testing.T, out string, command []string) model {
 }
 
 // model is what fine-tuning released: the model's bytes and the curve.
-type model struct{ adapter, prototypes, curve string }
+type model struct{ adapter, mixture, curve string }
 
 func modelOf(t *testing.T, out string) model {
 	t.Helper()
 	return model{
 		string(read(t, out, "share", "adapter.safetensors")),
-		string(read(t, out, "share", "prototypes.safetensors")),
+		string(read(t, out, "share", "mixture.safetensors")),
 		curveOf(t, out),
 	}
 }
@@ -122,15 +125,15 @@ func TestSameBits(t *testing.T) {
 		t.Parallel()
 		out := t.TempDir()
 		got := finish(t, out, tiny(out, 2))
-		if got.adapter == want.adapter || got.prototypes == want.prototypes {
+		if got.adapter == want.adapter || got.mixture == want.mixture {
 			t.Error("seeds 1 and 2 give the same model")
 		}
 	})
 	divisions := []string{"--workers=3 --micro-batch=16"}
-	kills := [][]moment{{made("stages", "admitted"), stored("finetune", 1), released(5)}}
+	kills := [][]moment{{made("stages", "admitted"), summed("finetune", 1), released(mixtureSteps + 3)}}
 	if testtier.Full(t) {
 		divisions = append(divisions, "--workers=1 --micro-batch=3", "--workers=2 --worker-processes")
-		kills = append(kills, []moment{stored("prototypes", 1), released(4), stored("finetune", 2)})
+		kills = append(kills, []moment{summed("mixture", 1), released(mixtureSteps + 2), summed("finetune", 2)})
 	}
 	for _, flags := range divisions {
 		t.Run(flags, func(t *testing.T) {
@@ -171,7 +174,7 @@ func TestSameBits(t *testing.T) {
 // stopAndResume stops a run with each of the signals that mean it well; with
 // other workers it goes on.
 func stopAndResume(t *testing.T, out string, command []string, want model) {
-	for steps, signal := range []syscall.Signal{1: syscall.SIGINT, 3: syscall.SIGTERM} {
+	for steps, signal := range []syscall.Signal{1: syscall.SIGINT, mixtureSteps + 1: syscall.SIGTERM} {
 		if signal == 0 {
 			continue
 		}
@@ -195,13 +198,13 @@ func loseWorker(t *testing.T, out string, command []string, want model) {
 		t.Skip("finds the worker processes in /proc, which only Linux has")
 	}
 	p := start(t, command...)
-	p.until(func() bool { return released(3).now(out) })
+	p.until(func() bool { return released(mixtureSteps + 1).now(out) })
 	workers := children(p.cmd.Process.Pid)
 	if len(workers) != 2 {
 		t.Fatalf("%d worker processes", len(workers))
 	}
 	syscall.Kill(workers[0], syscall.SIGKILL)
-	if !p.until(func() bool { return released(6).now(out) }) {
+	if !p.until(func() bool { return released(mixtureSteps + 4).now(out) }) {
 		t.Fatalf("the run ended with its worker:\n%s", p.stderr.String())
 	}
 	workers = append(workers[1:], children(p.cmd.Process.Pid)...)
@@ -288,7 +291,7 @@ func TestSameBitsManyKills(t *testing.T) {
 				// No more kills than the reserve of the shortest phase: each may
 				// cost a charge.
 				moments := []moment{after(time.Duration(random.Float64() * float64(took)))}
-				moments = append(moments, released(3), after(time.Duration(random.Float64()*float64(took))))
+				moments = append(moments, released(mixtureSteps+1), after(time.Duration(random.Float64()*float64(took))))
 				disturbWhileRunning(t, out, command, moments...)
 				if finish(t, out, command) != want {
 					t.Errorf("round %d: another model", round)

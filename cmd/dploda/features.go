@@ -8,34 +8,22 @@ import (
 
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/evaluate/features"
-	"github.com/dploda/dploda/internal/network/hub"
-	"github.com/dploda/dploda/internal/pretraining"
 	"github.com/dploda/dploda/internal/watch"
 )
 
 func newFeatures() *cobra.Command {
 	var f output
 	var opts features.Options
-	var base string
 	cmd := &cobra.Command{
-		Use:   "features CONFIG --out FILE | --base BASE",
-		Short: "Train a feature extractor, or add an encoder to a base model",
+		Use:   "features CONFIG --out FILE",
+		Short: "Train a feature extractor for the Fréchet distance",
 		Long: `features trains a small CNN on the public images of a config of 'dploda pretrain', and writes it
 without its last layer. If a run on public images names that file in evaluate.features, its report
-has the Fréchet distance of synthetic and real images in these features.
-
-With --base it instead adds to a base what the config's section "knowledge" asks for: an encoder,
-and some of the public images.`,
+has the Fréchet distance of synthetic and real images in these features.`,
 		Args: oneArg("the config file of a pre-training, for example examples/pretrain-drawn.yaml"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if opts.Out == "" && base == "" {
-				return terminal.Usage(errors.New("features needs a file to write or a base to add to: give --out FILE or --base BASE"))
-			}
-			if hub.IsRef(base) && opts.Out == "" {
-				return terminal.Usage(errors.New("a base in the hub's cache is not changed: give --out FOLDER for a copy"))
-			}
-			if base != "" {
-				f.unused(cmd, "--base trains no classifier", "epochs")
+			if opts.Out == "" {
+				return terminal.Usage(errors.New("features needs a file to write: give --out FILE"))
 			}
 			if opts.Epochs < 1 {
 				return terminal.Usage(fmt.Errorf("--epochs must be at least 1, not %d", opts.Epochs))
@@ -44,27 +32,13 @@ and some of the public images.`,
 			if err != nil {
 				return err
 			}
-			if base != "" {
-				if err := f.downloadEncoder(cmd, spec); err != nil {
-					return err
-				}
-				if _, err := f.download(cmd, &base, hub.Base); err != nil {
-					return err
-				}
-			}
 			_, err = f.observed(cmd, "nothing was written", func(obs watch.Observer) error {
-				if base == "" {
-					return features.Make(cmd.Context(), spec, opts, obs)
-				}
-				return pretraining.AddKnowledge(cmd.Context(), spec, pretraining.KnowledgeOptions{
-					Base: base, Out: opts.Out, Data: opts.Data, State: opts.State, Threads: opts.Threads,
-				}, obs)
+				return features.Make(cmd.Context(), spec, opts, obs)
 			})
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&opts.Out, "out", "", "the features file; with --base, a folder for a copy of the base (default: the base itself gets what is added)")
-	cmd.Flags().StringVar(&base, "base", "", "the base to which the config's section knowledge is added")
+	cmd.Flags().StringVar(&opts.Out, "out", "", "the features file")
 	cmd.Flags().StringVar(&opts.Data, "data", "", "folder of the public data set")
 	cmd.Flags().StringVar(&opts.State, "state", "", "the site's state folder, whose private images are refused (default $XDG_STATE_HOME/dploda)")
 	cmd.Flags().IntVar(&opts.Epochs, "epochs", 8, "times that the images are seen")

@@ -120,7 +120,7 @@ func TestJSONAlone(t *testing.T) {
 	}
 	out := t.TempDir()
 	p := start(t, tiny(out, 1, "--json")...)
-	p.until(func() bool { return released(3).now(out) })
+	p.until(func() bool { return released(mixtureSteps + 1).now(out) })
 	p.strike(syscall.SIGKILL)
 	lines := strings.Split(strings.TrimSuffix(p.stderr.String(), "\n"), "\n")
 	for _, line := range lines {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 
@@ -71,12 +70,6 @@ func (o output) downloadForTraining(cmd *cobra.Command, spec *config.PretrainSpe
 	if err == nil && spec.Autoencoder != nil {
 		_, err = o.download(cmd, &spec.Autoencoder.From, hub.Autoencoder)
 	}
-	return err
-}
-
-// downloadEncoder downloads that of the section knowledge.
-func (o output) downloadEncoder(cmd *cobra.Command, spec *config.PretrainSpec) error {
-	_, err := o.download(cmd, &cmp.Or(spec.Knowledge, new(config.Knowledge)).Encoder, hub.Encoder)
 	return err
 }
 

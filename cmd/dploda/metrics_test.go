@@ -56,7 +56,7 @@ func checkMetrics(t *testing.T, out string) {
 			return
 		}
 	}
-	if steps := 2 + 8; want != steps+1 {
+	if steps := mixtureSteps + 8; want != steps+1 {
 		t.Errorf("metrics.jsonl holds %d steps of %d", want-1, steps)
 	}
 	checkEvents(t, out)

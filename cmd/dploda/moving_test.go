@@ -37,7 +37,7 @@ func TestMovingHouse(t *testing.T) {
 	testtier.Need(t, "runs the whole program many times")
 	t.Parallel()
 	first := movable(t)
-	disturb(t, filepath.Join(first, "run", "it"), runAt(first), released(3))
+	disturb(t, filepath.Join(first, "run", "it"), runAt(first), released(mixtureSteps+1))
 
 	parent := t.TempDir()
 	second, copied := filepath.Join(parent, "second-place"), filepath.Join(parent, "copied")

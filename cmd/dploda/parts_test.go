@@ -53,7 +53,7 @@ func TestNothingIsDrawnTwice(t *testing.T) {
 		if same(t, out); judged(t, out) != judged(t, golden) || anyFile(out, "private", "parts*")() {
 			t.Error("the report differs, or parts are left")
 		}
-		for _, stage := range []string{`"read the images"`, "prototypes", "finetune", `"sample synthetic images"`, `"train classifiers"`} {
+		for _, stage := range []string{`"read the images"`, "mixture", "finetune", `"sample synthetic images"`, `"train classifiers"`} {
 			if !bytes.Contains(read(t, golden, "run.log"), []byte("stage="+stage+" seconds=")) {
 				t.Errorf("run.log has no time of %s", stage)
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/pretraining"
 	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/stored"
 	"github.com/dploda/dploda/internal/watch"
 )
 
@@ -44,9 +45,6 @@ that first, and then the base on its latents.`,
 			if err := f.downloadForTraining(cmd, spec); err != nil {
 				return err
 			}
-			if err := f.downloadEncoder(cmd, spec); err != nil {
-				return err
-			}
 			_, err = f.observed(cmd, "the same command goes on from the last checkpoint in "+opts.Out, func(obs watch.Observer) error {
 				return pretraining.Run(cmd.Context(), spec, opts, obs)
 			})
@@ -66,6 +64,9 @@ that first, and then the base on its latents.`,
 // loadPretrain reads a pre-training's config, and resolves the flag --state.
 func (o output) loadPretrain(cmd *cobra.Command, path string, state *string) (*config.PretrainSpec, error) {
 	spec, err := config.LoadPretrain(path)
+	if err == nil {
+		err = stored.RefusePretraining(spec)
+	}
 	if err != nil {
 		return nil, terminal.Usage(err)
 	}

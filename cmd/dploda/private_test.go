@@ -62,7 +62,7 @@ func TestPrivateRun(t *testing.T) {
 	folder, state, out := privateImages(t, 11), t.TempDir(), t.TempDir()
 	register(t, state, "patients")
 	command := []string{"run", "testdata/private.yaml", "--data", folder, "--state", state, "--out", out}
-	disturb(t, out, command, released(1), released(3), storedIn(state, "finetune", 2), finetuned)
+	disturb(t, out, command, released(1), released(mixtureSteps+1), storedIn(state, "finetune", 2), finetuned)
 	keys, err := filepath.Glob(filepath.Join(state, "[0-9a-f]*.key"))
 	if len(keys) > 1 || err != nil {
 		t.Errorf("%d keys of one run, %v", len(keys), err)
@@ -115,7 +115,7 @@ func checkShared(t *testing.T, out string) {
 	for _, e := range entries {
 		names = append(names, e.Name())
 	}
-	const want = "PRIVACY.md README.md adapter.safetensors confusion.png curve.png events.out.tfevents.0000000000.dploda images privacy.json prototypes.safetensors report.html report.json samples.npz samples.png"
+	const want = "PRIVACY.md README.md adapter.safetensors confusion.png curve.png events.out.tfevents.0000000000.dploda images mixture.safetensors privacy.json report.html report.json samples.npz samples.png"
 	if got := strings.Join(names, " "); err != nil || got != want {
 		t.Errorf("share/ holds %s, want %s (%v)", got, want, err)
 	}

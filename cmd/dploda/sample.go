@@ -26,7 +26,6 @@ func sharedFlags(cmd *cobra.Command, files *sampling.SharedFiles) {
 	flags.StringVar(&files.Base, "base", "", "the base that the run was built on: a folder, builtin:NAME or hf:OWNER/NAME (default: the run's, or a shipped one)")
 	flags.StringVar(&files.Encoder, "encoder", "", "the guide's encoder, if the run has one: a folder or hf:OWNER/NAME (default: the run's)")
 	flags.StringVar(&files.Adapter, "adapter", "", "without --run: the run's adapter.safetensors")
-	flags.StringVar(&files.Prototypes, "prototypes", "", "without --run: the run's prototypes.safetensors, if it does not lie beside the adapter")
 }
 
 // summarized is the report of sample or export.

@@ -359,10 +359,10 @@ func (s *site) complete(j api.Job) (made model) {
 	s.waitForCompletion(j)
 	read := func(share string) (m model, ok bool) {
 		adapter, err1 := os.ReadFile(filepath.Join(share, "adapter.safetensors"))
-		prototypes, err2 := os.ReadFile(filepath.Join(share, "prototypes.safetensors"))
+		mixture, err2 := os.ReadFile(filepath.Join(share, "mixture.safetensors"))
 		curve, err3 := os.ReadFile(filepath.Join(share, "curve.png"))
 		events, err4 := os.ReadFile(filepath.Join(share, rundir.EventsFile))
-		return model{string(adapter), string(prototypes), string(curve) + string(events)}, err1 == nil && err2 == nil && err3 == nil && err4 == nil
+		return model{string(adapter), string(mixture), string(curve) + string(events)}, err1 == nil && err2 == nil && err3 == nil && err4 == nil
 	}
 	out := s.t.TempDir()
 	s.wait("its files", func() bool {

@@ -67,7 +67,7 @@ func trainedIn(t *testing.T, out, config string, flags ...string) model {
 		t.Fatalf("exit code %d\n%s", code, stderr)
 	}
 	share := func(name string) string { return string(read(t, out, "share", name)) }
-	return model{share("adapter.safetensors"), share("prototypes.safetensors"), share("curve.png") + share(rundir.EventsFile)}
+	return model{share("adapter.safetensors"), share("mixture.safetensors"), share("curve.png") + share(rundir.EventsFile)}
 }
 
 // disturbance is what happens to a site after the fourth released step of a job.

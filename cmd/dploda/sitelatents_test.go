@@ -24,7 +24,7 @@ const latentRun = `
 name: parts
 data: {kind: drawn-parts, public: true, side: 128, train_images: 96, test_images: 12}
 base: BASE
-prototypes: {clusters: 2, rounds: 2, noise_multiplier: 10, size: 8}
+mixture: {format: 3, share: 0.2, components: 1}
 adapter: {rank: 1}
 finetune: {batch: 24, steps: 40}
 sample: {images: 12, steps: 2}

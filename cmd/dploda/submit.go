@@ -21,6 +21,7 @@ import (
 	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/stored"
 	"github.com/dploda/dploda/model/pretrained"
 )
 
@@ -230,6 +231,9 @@ func (f *submitFlags) readPretrain(cmd *cobra.Command, path string, q *submissio
 	q.Kind = jobs.Pretrain
 	spec, err := config.LoadPretrain(path)
 	if err == nil {
+		err = stored.RefusePretraining(spec)
+	}
+	if err == nil {
 		err = pretraining.FitsCluster(spec)
 	}
 	if err != nil {
@@ -247,10 +251,6 @@ func (f *submitFlags) readPretrain(cmd *cobra.Command, path string, q *submissio
 	}
 	if q.base != nil {
 		spec.Start = q.base.Hash().Name()
-	}
-	if spec.Knowledge != nil {
-		spec.Knowledge = nil
-		f.note(cmd, fmt.Sprintf("a cluster makes the network alone: add what the section knowledge asks for to the base that comes of it, with 'dploda features %s --base FOLDER'", terminal.Quote(path)))
 	}
 	q.images, q.withData = spec.Data, func(d config.Data) string { spec.Data = d; return string(spec.Resolved()) }
 	q.Config = string(spec.Resolved())

@@ -132,7 +132,7 @@ func TestTheBusSeesNothingPrivate(t *testing.T) {
 			secrets[fmt.Sprint("the draw key of step ", e.Step, " of ", e.Phase)] = draws[:]
 			ids := sampler.Coins([32]byte(key), p).Sample(300)
 			const piece = 6                                                 // fewer small numbers stand together by accident
-			for i := 0; i+piece <= len(ids) && e.Phase == "finetune"; i++ { // prototypes take every image
+			for i := 0; i+piece <= len(ids) && e.Phase == "finetune"; i++ { // the mixture takes every image
 				var little, big []byte
 				for _, id := range ids[i : i+piece] {
 					little, big = binary.LittleEndian.AppendUint32(little, id), binary.BigEndian.AppendUint32(big, id)

@@ -42,7 +42,7 @@ func TestPrivateRunOfUnits(t *testing.T) {
 	unitFile(t, folder, "people.csv", person)
 	register(t, state, "people", "--unit", "group")
 	command := []string{"run", "testdata/units.yaml", "--data", folder, "--state", state, "--out", out, "--worker-processes"}
-	disturb(t, out, command, released(3))
+	disturb(t, out, command, released(mixtureSteps+1))
 
 	// Two people exchange an image: the same images in groups of the same sizes.
 	unitFile(t, folder, "people.csv", func(i int) string { return person(exchanged(i)) })
@@ -119,7 +119,7 @@ func TestSameBitsOfUnits(t *testing.T) {
 	out := t.TempDir()
 	golden := finish(t, out, command("units.yaml", out, "--workers=1", "--micro-batch=5"))
 	out = t.TempDir()
-	disturb(t, out, command("units.yaml", out), stored("prototypes", 1), released(5))
+	disturb(t, out, command("units.yaml", out), summed("mixture", 1), released(mixtureSteps+3))
 	if finish(t, out, command("units.yaml", out, "--worker-processes")) != golden {
 		t.Error("killed and divided among processes: another model")
 	}

@@ -132,7 +132,7 @@ func upgradeWhileAJobRuns(t *testing.T, released string) {
 	got, want := s.complete(j), trainedIn(t, begunBy(t, released, config), config, "--device", kindOf(t, released))
 	// Not the curve: the first release keeps none in its checkpoints, so a coordinator that
 	// was away while that release led lacks those steps.
-	if got.adapter != want.adapter || got.prototypes != want.prototypes {
+	if got.adapter != want.adapter || got.mixture != want.mixture {
 		t.Error("another model")
 	}
 	s.end()

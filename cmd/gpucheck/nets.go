@@ -50,7 +50,7 @@ func cifar() net {
 	return net{name: "cifar", config: c, image: device.Shape{C: 3, H: 32, W: 32}, unshuffle: 1, rank: 8, batch: 2048, copies: 8}.sized()
 }
 
-// mnist is examples/mnist.yaml, and demo internal/audit/specimen/specimen.yaml: one network, other steps.
+// mnist is a run on builtin:omniglot, and demo internal/audit/specimen/specimen.yaml: one network, other steps.
 func mnist() net {
 	c := unet.Defaults()
 	c.BlockOutChannels, c.LayersPerBlock, c.NormNumGroups, c.AttentionHeadDim = []int{32, 64}, 1, 8, 64
@@ -165,5 +165,5 @@ func (t *trained) gradient(exe device.Executable, list *device.OpList, lanes, st
 	if err := g.Prepare(); err != nil {
 		return nil, err
 	}
-	return g, g.SetParameters(task.EncodeParameters(m.ClipNorm, nil, t.adapter.Flat()))
+	return g, g.SetParameters(task.EncodeParameters(m.ClipNorm, t.adapter.Flat()))
 }

@@ -118,7 +118,7 @@ func (t *trained) finetuning(j *job, lanes int) error {
 	if err != nil {
 		return err
 	}
-	state, sum := task.EncodeParameters(g.Mechanism.ClipNorm, nil, t.adapter.Flat()), make([]int32, g.Mechanism.Dim+1)
+	state, sum := task.EncodeParameters(g.Mechanism.ClipNorm, t.adapter.Flat()), make([]int32, g.Mechanism.Dim+1)
 	j.step = func(ctx context.Context, images int) error {
 		if err := g.SetParameters(state); err != nil {
 			return err

@@ -28,8 +28,6 @@ type Options struct {
 	Attacks []Attack
 	// WholeRun and GroupedRun, unless nil, are attacked from end to end in part C. The latter's canaries are groups of images.
 	WholeRun, GroupedRun WholeRun
-	// Training, Teacher, Clusters, Direct and Score, unless nil, are further Attacks of these names.
-	Training, Teacher, Clusters, Direct, Score func(images, steps int) (Training, error)
 	// Process is a command that runs ServeWorker, with stay if it gets --stay.
 	Process func(ctx context.Context, args ...string) *exec.Cmd
 	Observe func(part string) // may be nil
@@ -179,13 +177,8 @@ func (o Options) partC() (tests []test) {
 
 // oneRuns are the attacks on single mechanisms.
 func (o Options) oneRuns() (tests []oneRun) {
-	for _, a := range append([]Attack{
-		{Name: "training", Design: Subsampled, Training: o.Training}, {Name: "teacher", Design: Everyone, Training: o.Teacher}, {Name: "clustering", Design: Everyone, Training: o.Clusters},
-		{Name: "direct classifier", Design: FewCanaries, Training: o.Direct}, {Name: "score", Design: OneByOne, Training: o.Score},
-	}, o.Attacks...) {
-		if a.Training != nil {
-			tests = append(tests, a.test(o.Quick))
-		}
+	for _, a := range o.Attacks {
+		tests = append(tests, a.test(o.Quick))
 	}
 	return tests
 }

@@ -210,7 +210,7 @@ func statesOf(run ledger.RunID, events [][]byte) (map[step][32]byte, error) {
 
 // artefacts must be those of the undisturbed run: in test mode they are a
 // function of the config and the seed.
-var artefacts = []string{"adapter.safetensors", "prototypes.safetensors", "samples.npz"}
+var artefacts = []string{"adapter.safetensors", "mixture.safetensors", "samples.npz"}
 
 // checkFiles compares the files on all replicas. One that did not come to the
 // end before the job did has none.

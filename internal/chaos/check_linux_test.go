@@ -134,7 +134,7 @@ func TestChainsThatDifferAreFound(t *testing.T) {
 // The files of all replicas are those of the undisturbed run.
 func TestAnotherAdapterIsFound(t *testing.T) {
 	j := api.Job{Job: jobs.ID{1}}
-	names := []string{"adapter.safetensors", "prototypes.safetensors", "samples.npz"}
+	names := []string{"adapter.safetensors", "mixture.safetensors", "samples.npz"}
 	for _, name := range names {
 		for spoilt, test := range map[string]struct {
 			spoil func(path func(node string) string) error

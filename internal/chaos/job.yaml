@@ -2,7 +2,7 @@
 name: chaos
 data: {kind: drawn-private, public: true, train_images: 1000, test_images: 60, nominal_size: 1000, seed: 11}
 base: builtin:demo
-prototypes: {clusters: 2, rounds: 6, noise_multiplier: 10}
+mixture: {format: 3, share: 0.2, components: 1}
 adapter: {rank: 1}
 finetune:
   {batch: 32, steps: 100, clip: 1e-3, learning_rate: 0.03, final_learning_rate: 0.003, optimizer: dp-adam, adaptive_clip: {quantile: 0.5}}

@@ -102,7 +102,7 @@ func (t *tap) message(m *nats.Msg) {
 }
 
 // Phases that are charged.
-func private(phase string) bool { return phase == "prototypes" || phase == "finetune" }
+func private(phase string) bool { return phase == "mixture" || phase == "finetune" }
 
 // begin begins a job; begun returns what was heard of the one before.
 func (t *tap) begin() (before map[step]map[[32]byte]bool) {

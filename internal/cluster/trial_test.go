@@ -24,8 +24,8 @@ func TestATrialGoesOnUnderTheNextLeader(t *testing.T) {
 data: {kind: folder, public: true, class_names: [bright, dark], nominal_size: 40, transform: {resize: [16, 16]}}
 base: builtin:general
 image: [1, 16, 16]
-mixture: {format: 4, share: 0.3, noise: 2.5}
-guide: {format: 4, share: 0.5, steps: 6}
+mixture: {format: 6, share: 0.3, noise: 2.5}
+guide: {format: 6, share: 0.5, steps: 6}
 finetune: {batch: 8, steps: 2}
 sample: {images: 64, sampler: ddpm, steps: 2, autoguidance: true, guidance: 90, refine_noise: 0.25, tune: true}
 evaluate: {classifiers: []}`}))

@@ -144,20 +144,15 @@ func TestACellIsKnownByWhatItDependsOn(t *testing.T) {
 }
 
 func TestTheRuleIsOneForAllMethods(t *testing.T) {
-	followTheRule(t, "direct", "loda", "lora", "full", "loda+mixture")
-}
-
-func followTheRule(t *testing.T, methods ...string) {
 	base, err := pretrained.Load("builtin:demo")
 	must(t, err)
-	for _, method := range methods {
+	for _, method := range []string{"direct", "loda", "lora", "full", "loda+mixture"} {
 		r, err := byRule(parsed(t, "300", "60000", "direct_steps: 2", "direct_steps: 200, batch: 9000"), base, Setting{method, 1, 0.25}, false)
 		must(t, err)
 		m, _ := config.ParseMethod(method)
 		if f := r.Finetune; r.Nominal() != 15_000 || f.Batch != 5000 || f.EMA != 0.95 || f.LearningRate != rates[m.Kind]/2 ||
 			(r.Direct != nil) != (method == "direct") || r.Direct == nil && !strings.HasPrefix(method, r.Adapter.Kind) ||
-			(r.Prototypes != nil) != strings.Contains(method, "prototypes") || (r.Mixture != nil) != strings.Contains(method, "mixture") ||
-			(r.Teacher != nil) != (strings.Contains(method, "teacher") || strings.Contains(method, "public")) {
+			(r.Mixture != nil) != strings.Contains(method, "mixture") {
 			t.Errorf("%s:\n%s", method, r.Resolved())
 		}
 	}

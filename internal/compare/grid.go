@@ -22,6 +22,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/stored"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -63,6 +64,9 @@ type Cell struct {
 // New lays the grid out and calibrates each setting. It opens no private file. With a time to
 // measure for, it measures each method on this machine.
 func New(ctx context.Context, spec *config.CompareSpec, out string, measure time.Duration) (*Grid, error) {
+	if err := stored.RefuseComparison(spec); err != nil {
+		return nil, err
+	}
 	q := quoter{spec: spec, source: disk.Find(spec.Base, spec.Data.Beside), measure: measure, rates: map[string]*forecast.Rates{}}
 	if slices.ContainsFunc(spec.Methods, func(m string) bool { return m != config.MethodDirect }) {
 		var err error

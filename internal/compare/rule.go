@@ -56,13 +56,6 @@ func byRule(c *config.CompareSpec, base *pretrained.Base, s Setting, scored bool
 	} else {
 		r.Adapter.ClassMultiplier = max(1, digits(c.Training.ClassRate/rates[m.Kind], 2))
 	}
-	if m.Teacher {
-		r.Teacher = config.DefaultTeacher()
-		r.Teacher.Epsilon = s.Epsilon / 2
-	}
-	if m.Public { // the teacher is unsure of public images as it is
-		r.Teacher.PublicImages, r.Teacher.Temperature = config.PublicIfAlike, 1
-	}
 	if m.Mixture {
 		r.Mixture = config.DefaultMixture()
 	}

@@ -15,7 +15,7 @@ type CompareSpec struct {
 	Base    string         `yaml:"base"`
 	Privacy ComparePrivacy `yaml:"privacy"`
 	// Methods lists the methods to compare: default, which is the generator that `dploda init` writes; direct; or one of loda,
-	// lora and full. These three may be followed by +mixture or +prototypes, and then by +teacher or +public-images.
+	// lora and full. These three may be followed by +mixture.
 	Methods []string `yaml:"methods"`
 	// Epsilons lists the values of ε to compare. Each is the whole budget of one run.
 	Epsilons []float64 `yaml:"epsilons"`
@@ -79,9 +79,7 @@ type Training struct {
 type Method struct {
 	Kind       string // MethodDirect, MethodDefault, or an adapter.kind
 	Mixture    bool
-	Prototypes bool
-	Teacher    bool
-	Public     bool // the teacher may hand out the base's public images
+	Superseded bool // it names prototypes or a teacher, as a stored comparison may
 }
 
 // MethodDirect trains a classifier on the images themselves.
@@ -90,17 +88,14 @@ const MethodDirect = "direct"
 // MethodDefault is the generator that init writes. It takes nothing from the section training.
 const MethodDefault = "default"
 
-// ParseMethod reads default or direct; or loda, lora or full, then +mixture or +prototypes, then +teacher or
-// +public-images.
+// ParseMethod reads default or direct; or loda, lora or full, which +mixture may follow.
 func ParseMethod(name string) (m Method, ok bool) {
-	rest, teacher := strings.CutSuffix(name, "+teacher")
-	if !teacher {
-		rest, m.Public = strings.CutSuffix(rest, "+public-images")
+	rest := name
+	for _, suffix := range []string{"+teacher", "+public-images", "+prototypes"} {
+		rest = strings.TrimSuffix(rest, suffix)
 	}
-	m.Teacher = teacher || m.Public
-	if m.Kind, m.Prototypes = strings.CutSuffix(rest, "+prototypes"); !m.Prototypes {
-		m.Kind, m.Mixture = strings.CutSuffix(rest, "+mixture")
-	}
+	m.Superseded = rest != name
+	m.Kind, m.Mixture = strings.CutSuffix(rest, "+mixture")
 	return m, name == MethodDefault || name == MethodDirect || slices.Contains([]string{"loda", "lora", "full"}, m.Kind)
 }
 
@@ -173,7 +168,7 @@ func (s *CompareSpec) Validate() error {
 	c.name("name", s.Name)
 	for _, name := range s.Methods {
 		_, ok := ParseMethod(name)
-		c.require("methods", ok, "holds %q; a method is default, direct, or loda, lora or full, followed if you like by +mixture or +prototypes, and then by +teacher or +public-images", name)
+		c.require("methods", ok, "holds %q; a method is default, direct, or loda, lora or full, followed if you like by +mixture", name)
 	}
 	checkAxis(&c, "methods", s.Methods)
 	checkNumbers(&c, "epsilons", s.Epsilons, 1000)

@@ -85,10 +85,6 @@ func Run(ctx context.Context, spec *config.PretrainSpec, opts Options, obs watch
 			return err
 		}
 	}
-	encoder, err := loadEncoder(spec)
-	if err != nil {
-		return err
-	}
 	obs.Stage("read the public images")
 	data, err := OpenBeside(opts.State, spec, opts.Data, obs)
 	if err != nil {
@@ -123,11 +119,6 @@ func Run(ctx context.Context, spec *config.PretrainSpec, opts Options, obs watch
 	if err != nil {
 		return err
 	}
-	if spec.Knowledge != nil {
-		if err := addKnowledge(ctx, spec, encoder, opts, dev, base, obs); err != nil {
-			return err
-		}
-	}
 	if err := base.Save(opts.Out); err != nil {
 		return err
 	}
@@ -144,9 +135,6 @@ func refuseOthers(spec *config.PretrainSpec, out string) error {
 		return nil
 	}
 	patterns := []string{unet.WeightsFile, "dploda.json", "samples-[0-9]*.png", "events.out.tfevents.??????????"}
-	if spec.Knowledge != nil {
-		patterns = append(patterns, pretrained.EncoderFile, pretrained.ImagesFile)
-	}
 	if a := spec.Autoencoder; a != nil {
 		patterns = append(patterns, reconstructionsFile)
 		if a.From != "" || !disk.Exists(out, pretrained.AutoencoderFolder, unet.ConfigFile) { // else it is used as it is

@@ -5,13 +5,12 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/stored/prototype" //lint:ignore SA1019 released configs need it
 	"github.com/dploda/dploda/internal/task"
 )
 
 // publicPrototypes draws training prototypes: the pooled mean of a few other
-// drawings of the example's class, with some noise, so that the network learns
-// to read the noisy cluster means that a private run will give it.
+// drawings of the example's class, with some noise. The built-in bases were made
+// with them, and a base that starts from one of these keeps its input channel.
 type publicPrototypes struct {
 	pooled   [][]float32 // by example
 	members  [][]int     // by class
@@ -19,7 +18,7 @@ type publicPrototypes struct {
 	clusters int // config.Train.PrototypeClusters
 }
 
-// Bounds of what a private run's centres are like.
+// Bounds of a prototype's number of images, and of its noise.
 const (
 	fewestMembers, mostMembers = 2, 19
 	mostPrototypeNoise         = 0.15
@@ -27,9 +26,9 @@ const (
 
 func newPublicPrototypes(source task.Source, side, clusters int) *publicPrototypes {
 	d := source.Data
-	f := &publicPrototypes{members: make([][]int, len(d.Classes())), pixels: len(source.Pooled(0, side)), clusters: clusters}
+	f := &publicPrototypes{members: make([][]int, len(d.Classes())), pixels: len(pooled(source, 0, side)), clusters: clusters}
 	for i := range d.Len() {
-		f.pooled = append(f.pooled, source.Pooled(i, side))
+		f.pooled = append(f.pooled, pooled(source, i, side))
 		f.members[d.Label(i)] = append(f.members[d.Label(i)], i)
 	}
 	return f
@@ -47,14 +46,12 @@ func (f *publicPrototypes) draw(dst []float32, s *draws.Stream, at, label int) {
 	noise := float32(s.Uniform(0, mostPrototypeNoise))
 	for i := range dst {
 		mean := dst[i] / float32(max(1, len(others)))
-		dst[i] = min(1, max(0, mean+float32(noise*float32(s.Normal()))))
+		dst[i] = float32(2*min(1, max(0, mean+float32(noise*float32(s.Normal()))))) - 1 // 0 stands for no prototype
 	}
-	prototype.Channel(dst, dst)
 }
 
 // others are the drawings of the class whose mean is the prototype of example at, never
-// itself: that would hand the network its answer. As a private run gives each image the
-// mean of its own cluster, these are the nearest of up to clusters times as many.
+// itself: that would hand the network its answer. They are the nearest of up to clusters times as many.
 func (f *publicPrototypes) others(s *draws.Stream, at, label int) []int {
 	members := f.members[label]
 	if len(members) == 0 { // a picture of a class that no image has

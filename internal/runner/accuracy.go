@@ -114,7 +114,7 @@ func finishedRun(spec *config.RunSpec, opts RunOptions, obs watch.Observer) (*ru
 	if report.Settings != string(spec.Shareable()) {
 		return nil, fmt.Errorf("the run in %s had other settings than this config: give the config that it was made with", opts.Out)
 	}
-	resolved, err := runplan.Load(spec, cmp.Or(opts.Base, spec.Base))
+	resolved, err := runplan.LoadFinished(spec, cmp.Or(opts.Base, spec.Base))
 	if err != nil {
 		return nil, err
 	}

@@ -59,18 +59,15 @@ const (
 	modeImages = 4 * modePeriod
 )
 
-// base is for colour images, unless they are latents or a teacher needs the shipped encoder.
-func (m mode) base(t *testing.T, teacher bool) *pretrained.Base {
+// base is for colour images, unless they are latents.
+func (m mode) base(t *testing.T) *pretrained.Base {
 	if m.latent {
 		b, err := pretrained.Load(latentBase(t, 1))
 		must(t, err)
 		b.Traits.Image, b.Config.SampleHeight, b.Config.SampleWidth = [3]int{1, 32, 32}, 4, 4
 		return b
 	}
-	transform := dataset.Transform{Resize: [2]int{modeSide, modeSide}}
-	if !teacher {
-		transform.Channels = dataset.RGB
-	}
+	transform := dataset.Transform{Resize: [2]int{modeSide, modeSide}, Channels: dataset.RGB}
 	images, err := transform.Apply(tinyImages(t, 3, 1))
 	must(t, err)
 	return untrained(t, strings.Replace(fmt.Sprintf(tinyPretrainConfig, true), "sample_size: 8", fmt.Sprint("sample_size: ", modeSide), 1), images)
@@ -115,7 +112,7 @@ func (m mode) images(t *testing.T, r *phase.Run) dataset.Dataset {
 
 // subject is the audit's specimen on the mode's base.
 func (m mode) subject(t *testing.T, audit *subject) *subject {
-	method, base := audit.method, m.base(t, audit.Spec.Teacher != nil)
+	method, base := audit.method, m.base(t)
 	s := newSubject(t, phase.Method{Audit: func(r *phase.Run, steps int) error {
 		if r.Base = base; m.instance != nil {
 			return m.instance(r, method, steps)

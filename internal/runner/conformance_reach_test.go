@@ -22,7 +22,7 @@ import (
 )
 
 // privatePackages compute contributions. The devices have a conformance suite of their own.
-var privatePackages = []string{"../method/...", "../statistics/...", "../evaluate/labelprobe", "../evaluate/segmenter", "../phase/...", "../attributes", "../task", "../stored/teacher", "../stored/prototype", "../stored/distill"}
+var privatePackages = []string{"../method/...", "../statistics/...", "../evaluate/labelprobe", "../evaluate/segmenter", "../phase/...", "../attributes", "../task"}
 
 // libraries are all other packages of this module that the private ones may call. They know no phase, and have tests of their own.
 var libraries = []string{"dataset", "dp", "internal/config", "internal/device", "internal/format", "internal/numeric", "internal/process", "internal/regions", "internal/safetensors", "internal/nn", "model"}

@@ -28,12 +28,9 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-// exampleBase is the folder of a base on which all registered methods run.
-var exampleBase = func(t *testing.T) string { return tinyBase(t, true) }
-
 // eachExample runs a subtest for every method's config, on private images.
 func eachExample(t *testing.T, test func(*testing.T, *config.RunSpec, phase.Info)) {
-	base := exampleBase(t)
+	base := tinyBase(t, true)
 	eachMethod(t, func(t *testing.T, s *subject) {
 		text := fileOf(t, s.testdata("conformance.yaml"))
 		if !bytes.Contains(text, []byte("\ndata:")) {

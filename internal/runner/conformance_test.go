@@ -273,9 +273,6 @@ func TestPhasesSumTheSameOnAnyWorker(t *testing.T) {
 	})
 }
 
-// furtherPins continue the contributions.txt of a package, for what others have registered with its method.
-var furtherPins map[string]string
-
 // Each phase pins its sums, of images and of units, for each kind of processor arithmetic. Where
 // others are right, task.Version grows: workers that compute the one and the other must not share a step.
 func TestPhasesPinTheirContributions(t *testing.T) {
@@ -309,7 +306,7 @@ func TestPhasesPinTheirContributions(t *testing.T) {
 			pin(v.Attack.Name, newSubject(t, v))
 		}
 		want, _ := os.ReadFile(s.testdata("contributions.txt"))
-		if want = append(want, furtherPins[s.name]...); !slices.Equal(slices.Sorted(strings.Lines(got.String())), slices.Sorted(strings.Lines(string(want)))) {
+		if !slices.Equal(slices.Sorted(strings.Lines(got.String())), slices.Sorted(strings.Lines(string(want)))) {
 			t.Errorf("%s has\n%sand the contributions are\n%s", s.testdata("contributions.txt"), want, &got)
 		}
 	})

@@ -231,7 +231,10 @@ func TestTheAuditFindsACountOfImages(t *testing.T) {
 		}
 		return training, err
 	}
-	report, err := audit.Run(t.Context(), audit.Options{Quick: true, Parts: "C", Training: attacked(t, "direct classifier"), Score: leaky})
+	report, err := audit.Run(t.Context(), audit.Options{Quick: true, Parts: "C", Attacks: []audit.Attack{
+		{Name: "training", Design: audit.Subsampled, Training: attacked(t, "direct classifier")},
+		{Name: "score", Design: audit.OneByOne, Training: leaky},
+	}})
 	must(t, err)
 	if rows := report.Rows; !rows[0].Pass || !rows[1].Pass || rows[2].Pass || !rows[3].Pass {
 		t.Error(report.Text())

@@ -82,8 +82,7 @@ var writers = map[string]func(t testing.TB, dir string) written{
 		return written{filepath.Join(dir, adapter.PEFTConfigFile), "peft-config", "how PEFT attaches the adapter beside it", nil, nil}
 	},
 	"prototypes": func(t testing.TB, dir string) written {
-		//lint:ignore SA1019 released configs need it
-		path := filepath.Join(dir, sampling.PrototypesFile)
+		path := filepath.Join(dir, "prototypes.safetensors")
 		must(t, safetensors.Write(path, []safetensors.Tensor{{Name: "weights", Dims: []int{2, 1}, Data: []float32{1, 2}}}, map[string]string{"base": "b00"}))
 		return written{path, "safetensors", "1 tensors of 2 values", []string{"weights [2 1]", "b00"}, nil}
 	},

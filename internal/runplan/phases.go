@@ -14,14 +14,13 @@ import (
 	"github.com/dploda/dploda/internal/method/mixture/latent"
 	"github.com/dploda/dploda/internal/method/region"
 	"github.com/dploda/dploda/internal/method/score"
-	_ "github.com/dploda/dploda/internal/method/superseded" // sets compat.Register
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/internal/stored/compat"
+	"github.com/dploda/dploda/internal/stored"
 )
 
 // Methods is the registry of all that reads private images, in the order in which runs take it.
-var Methods = compat.Register([]phase.Method{
+var Methods = []phase.Method{
 	labels.Method,
 	latent.Method,
 	mixture.After(labels.Method),
@@ -30,7 +29,7 @@ var Methods = compat.Register([]phase.Method{
 	finetune.Method,
 	direct.Method,
 	score.AuditedOn(direct.Method),
-})
+}
 
 // Formats are the methods' files that take part in sampling, in the order of the chain.
 func Formats() (formats []sampler.Format) {
@@ -39,7 +38,7 @@ func Formats() (formats []sampler.Format) {
 			formats = append(formats, *m.Format)
 		}
 	}
-	return formats
+	return stored.Formats(formats)
 }
 
 // Releases yields the mechanisms of a calibrated run, each with its phase.

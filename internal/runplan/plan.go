@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/stored/compat"
+	"github.com/dploda/dploda/internal/stored"
 	"github.com/dploda/dploda/model/pretrained"
 )
 
@@ -47,6 +47,14 @@ func ResolveAt(spec *config.RunSpec, base string) (*Plan, error) {
 
 // Load is ResolveAt without the noise of DP-SGD, which depends on ε: calibrate adds it.
 func Load(spec *config.RunSpec, source string) (*Plan, error) {
+	if err := stored.RefuseRun(spec); err != nil {
+		return nil, err
+	}
+	return LoadFinished(spec, source)
+}
+
+// LoadFinished is Load for a run that has its results. A superseded method is not refused, and gets no phase.
+func LoadFinished(spec *config.RunSpec, source string) (*Plan, error) {
 	if !spec.HasBase() {
 		return New(spec, nil)
 	}
@@ -72,9 +80,6 @@ func New(spec *config.RunSpec, base *pretrained.Base) (*Plan, error) {
 
 // newPlan asks each method for its phase.
 func newPlan(spec *config.RunSpec, base *pretrained.Base, encoder *vit.Model) (*Plan, error) {
-	if err := compat.Check(spec); err != nil {
-		return nil, err
-	}
 	data := spec.JointData()
 	r := &Plan{Run: phase.Run{Spec: spec, Base: base, Encoder: encoder, Classes: inputs.ClassNames(data), Attributes: data.Attributes.Schema(), Regions: data.Annotations.Schema()}}
 	if len(r.Classes) == 0 {

@@ -27,8 +27,7 @@ func (r *Plan) checkSampling() error {
 	return nil
 }
 
-// BaseGenerator samples these classes with the config's settings. It has no adapter and no
-// prototypes yet.
+// BaseGenerator samples these classes with the config's settings. It has no adapter yet.
 func (r *Plan) BaseGenerator(dev device.Device, classes []string, key draws.Key, threads int) *sampler.Generator {
 	return &sampler.Generator{Base: r.Base, Encoder: r.Encoder, Times: r.Generative.Times(), Classes: classes, Settings: r.Spec.Sample, Key: key, Threads: threads, Device: dev}
 }

@@ -14,7 +14,8 @@ import (
 // A Container is a safetensors file whose metadata hold its format's version, and its settings as JSON.
 type Container struct{ Kind, Version string }
 
-const keySettings = "dploda.settings"
+// KeySettings is the key of the settings in the metadata.
+const KeySettings = "dploda.settings"
 
 // Encode returns the file.
 func (c Container) Encode(settings any, tensors []safetensors.Tensor) ([]byte, error) {
@@ -22,7 +23,7 @@ func (c Container) Encode(settings any, tensors []safetensors.Tensor) ([]byte, e
 	if err != nil {
 		return nil, err
 	}
-	return safetensors.Encode(tensors, map[string]string{"dploda." + c.Kind: c.Version, keySettings: string(text)})
+	return safetensors.Encode(tensors, map[string]string{"dploda." + c.Kind: c.Version, KeySettings: string(text)})
 }
 
 // Holds reports whether a file has the container's kind and version.
@@ -42,17 +43,28 @@ func (c Container) Decode(content []byte, settings any, allocate func(values int
 		return fmt.Errorf("it has %s format %q, which this dploda does not read: use the one that wrote it", c.Kind, version)
 	}
 	var tensors []safetensors.Tensor
-	if jsonfile.DecodeStrict([]byte(metadata[keySettings]), settings) == nil {
+	if jsonfile.DecodeStrict([]byte(metadata[KeySettings]), settings) == nil {
 		tensors = allocate(len(content) / 4)
 	}
 	if tensors == nil {
 		return errors.New("its settings are damaged")
 	}
 	for _, want := range tensors {
-		i := slices.IndexFunc(stored, func(t safetensors.Tensor) bool { return t.Name == want.Name && slices.Equal(t.Dims, want.Dims) })
-		if i < 0 || copy(want.Data, stored[i].Data) != len(want.Data) || !linalg.Clamp(want.Data, 1e9) {
-			return fmt.Errorf("it is damaged: it lacks a tensor %s of %v numbers", want.Name, want.Dims)
+		values, err := Values(stored, want.Name, want.Dims...)
+		if err != nil {
+			return err
 		}
+		copy(want.Data, values)
 	}
 	return nil
+}
+
+// Values returns those of the tensor with this name and shape. It clamps them to ±1e9, and refuses a NaN.
+func Values(tensors []safetensors.Tensor, name string, dims ...int) ([]float32, error) {
+	for _, t := range tensors {
+		if t.Name == name && slices.Equal(t.Dims, dims) && len(t.Bytes) == 0 && linalg.Clamp(t.Data, 1e9) {
+			return t.Data, nil
+		}
+	}
+	return nil, fmt.Errorf("it is damaged: it lacks a tensor %s of %v numbers", name, dims)
 }

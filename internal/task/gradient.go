@@ -14,7 +14,6 @@ import (
 	"github.com/dploda/dploda/internal/nn/autoencoder"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/process/safeguard"
-	"github.com/dploda/dploda/internal/stored/prototype" //lint:ignore SA1019 released configs need it
 	"github.com/dploda/dploda/model/diffusion"
 )
 
@@ -41,15 +40,15 @@ type Gradient struct {
 	Units       *dataset.Units       // of Data; ids count them
 	Absent      float64              // clip.Indicator's; 0 where the clipping norm stays
 	Copies      int                  // K: noise draws of an example, averaged before clipping
-	Centers     *prototype.Centers   // nil without prototypes
 	Threads     int                  // that have a stream each
 	Loaders     int                  // goroutines that fill the lanes of one stream; 0 means 1
 	MicroBatch  int                  // examples computed together, at most Lanes; 0: as many; changes no bit
-	// Feed, unless it is nil, fills a lane in the place of Preparation, Time and Centers: for a
+	// Feed, unless it is nil, fills a lane in the place of Preparation and Time: for a
 	// list of another loss than the denoiser's.
 	Feed func(s device.Stream, lane int, d *draws.Draws, id uint32, k int, image []uint8, label int) error
 
 	weights []float32
+	channel []float32 // zeros for the base's prototype channel, as in sampling; nil without one
 	threads []*gradientThread
 }
 
@@ -57,8 +56,7 @@ type Gradient struct {
 type gradientThread struct {
 	stream   device.Stream
 	examples []*diffusion.Example
-	channels [][]float32 // for each loader a prototype as the network takes it
-	losses   []float64   // of each lane, summed over the copies in their order
+	losses   []float64 // of each lane, summed over the copies in their order
 	sum      []int32
 	count    int32 // of the examples in sum
 	pace     pace
@@ -77,7 +75,6 @@ func (g *Gradient) Prepare() error {
 			return err
 		}
 		t := &gradientThread{stream: stream, losses: make([]float64, g.Lanes), sum: make([]int32, g.Mechanism.Dim)}
-		t.channels = make([][]float32, max(1, g.Loaders))
 		if g.Feed == nil {
 			g.prepareExamples(t)
 		}
@@ -97,16 +94,13 @@ func (g *Gradient) prepareExamples(t *gradientThread) {
 		t.examples = append(t.examples, g.Preparation.NewExample())
 	}
 	if grid := g.Preparation.Codec.Grid(); g.Preparation.PrototypeChannels > 0 {
-		for i := range t.channels {
-			// Without prototypes the channels stay zero, as in sampling.
-			t.channels[i] = make([]float32, g.Preparation.PrototypeChannels*grid.H*grid.W)
-		}
+		g.channel = make([]float32, g.Preparation.PrototypeChannels*grid.H*grid.W)
 	}
 }
 
 // SetParameters implements worker.Task.
 func (g *Gradient) SetParameters(state []byte) error {
-	clipNorm, centers, err := DecodeParameters(state, g.weights)
+	clipNorm, err := DecodeParameters(state, g.weights)
 	if err != nil {
 		return err
 	}
@@ -116,11 +110,6 @@ func (g *Gradient) SetParameters(state []byte) error {
 		return err
 	}
 	g.Mechanism = now
-	if g.Centers != nil {
-		if err := g.Centers.UnmarshalBinary(centers); err != nil {
-			return err
-		}
-	}
 	return g.Executable.SetTrainable(g.weights)
 }
 
@@ -187,8 +176,8 @@ func (g *Gradient) group(t *gradientThread, d *draws.Draws, ids []uint32) error 
 	t.stream.ZeroGradient()
 	clear(t.losses)
 	for k := range g.Copies {
-		if err := device.EachLane(len(ids), len(t.channels), func(loader, lane int) error {
-			return g.load(t, d, t.channels[loader], lane, ids[lane], k)
+		if err := device.EachLane(len(ids), max(1, g.Loaders), func(_, lane int) error {
+			return g.load(t, d, lane, ids[lane], k)
 		}); err != nil {
 			return err
 		}
@@ -214,8 +203,8 @@ func (t *gradientThread) addLosses(n int) error {
 	return nil
 }
 
-// load puts copy k of an example into a lane, by way of channel.
-func (g *Gradient) load(t *gradientThread, d *draws.Draws, channel []float32, lane int, id uint32, k int) error {
+// load puts copy k of an example into a lane.
+func (g *Gradient) load(t *gradientThread, d *draws.Draws, lane int, id uint32, k int) error {
 	images, err := imagesOf(g.Units, id)
 	if err != nil {
 		return err
@@ -225,12 +214,8 @@ func (g *Gradient) load(t *gradientThread, d *draws.Draws, channel []float32, la
 	if g.Feed != nil {
 		return g.Feed(t.stream, lane, d, id, k, g.Data.Image(i), label)
 	}
-	if g.Centers != nil {
-		pooled := source.Pooled(i, g.Centers.Spec.Side)
-		prototype.Channel(channel, g.Centers.Center(label, g.Centers.Nearest(pooled, label)))
-	}
 	e := t.examples[lane]
-	if err := source.Prepare(g.Preparation, e, d, uint64(id), k, i, channel); err != nil {
+	if err := source.Prepare(g.Preparation, e, d, uint64(id), k, i, g.channel); err != nil {
 		return err
 	}
 	return LoadExample(t.stream, lane, e, g.Time)

@@ -2,7 +2,6 @@ package task
 
 import (
 	"context"
-	"encoding"
 	"errors"
 	"math"
 	"math/bits"
@@ -17,7 +16,6 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/stored/prototype" //lint:ignore SA1019 released configs need it
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/unet"
@@ -120,17 +118,6 @@ func noisyImages(n int) dataset.Dataset {
 	return d
 }
 
-// testCenters are as a prototypes phase leaves them: two clusters a class.
-func testCenters() *prototype.Centers {
-	c := prototype.New(prototype.Spec{Classes: testClasses, Clusters: 2, Channels: 1, Side: 8, Rounds: 2})
-	s := draws.New(draws.SeedKey(4, "task test")).Stream(0, 0, draws.Prototype)
-	for i := range c.Pixels {
-		c.Pixels[i] = float32(s.Float64())
-	}
-	c.Round = 2
-	return c
-}
-
 // newGradient is a task of the tiny network, with its parameters loaded.
 func newGradient(t *testing.T, threads, microBatch int) (*Gradient, *network) {
 	t.Helper()
@@ -145,16 +132,12 @@ func (n *network) gradient(t *testing.T, threads, microBatch int) *Gradient {
 	t.Helper()
 	g := &Gradient{
 		Mechanism: n.mechanism, Executable: n.exe, Lanes: n.lanes, Preparation: n.preparation, Time: n.times, Data: n.data, Units: dataset.EachImage(n.data.Len()),
-		Copies: testCopies, Centers: prototype.New(testCenters().Spec), Threads: threads, MicroBatch: microBatch,
+		Copies: testCopies, Threads: threads, MicroBatch: microBatch,
 	}
 	if err := g.Prepare(); err != nil {
 		t.Fatal(err)
 	}
-	centers, err := testCenters().MarshalBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := g.SetParameters(EncodeParameters(n.mechanism.ClipNorm, centers, n.weights)); err != nil {
+	if err := g.SetParameters(EncodeParameters(n.mechanism.ClipNorm, n.weights)); err != nil {
 		t.Fatal(err)
 	}
 	return g
@@ -187,11 +170,10 @@ func TestSumIsThatOfSingleExamples(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d, e, centers := draws.New(draws.Key(planKey)), n.preparation.NewExample(), testCenters()
+	d, e := draws.New(draws.Key(planKey)), n.preparation.NewExample()
 	channel, gradient := make([]float32, 64), make([]float32, n.mechanism.GradientDim())
 	for _, id := range allIDs() {
 		image, label := n.data.Image(int(id)), n.data.Label(int(id))
-		prototype.Channel(channel, centers.Center(label, centers.Nearest(prototype.Pool(image, 1, 8, 8, 8), label)))
 		stream.ZeroGradient()
 		loss, one := 0.0, make([]float32, 1)
 		for k := range testCopies {
@@ -475,7 +457,7 @@ func TestAFailedExampleAddsNothing(t *testing.T) {
 		if err := g.Prepare(); err != nil {
 			t.Fatal(err)
 		}
-		if err := g.SetParameters(EncodeParameters(n.mechanism.ClipNorm, mustMarshal(t, testCenters()), n.weights)); err != nil {
+		if err := g.SetParameters(EncodeParameters(n.mechanism.ClipNorm, n.weights)); err != nil {
 			t.Fatal(err)
 		}
 		got := make([]int32, n.mechanism.Dim+1)
@@ -487,23 +469,13 @@ func TestAFailedExampleAddsNothing(t *testing.T) {
 	}
 }
 
-func mustMarshal(t *testing.T, m encoding.BinaryMarshaler) []byte {
-	t.Helper()
-	b, err := m.MarshalBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return b
-}
-
 // A step is clipped at the norm that was published with its parameters, and a norm
 // that no mechanism may have is refused.
 func TestClipsAtThePublishedNorm(t *testing.T) {
 	g, n := newGradient(t, 1, n16(t))
-	centers := mustMarshal(t, testCenters())
 	share := func(norm float64) (clipped float64, sum []int32) {
 		t.Helper()
-		if err := g.SetParameters(EncodeParameters(norm, centers, n.weights)); err != nil {
+		if err := g.SetParameters(EncodeParameters(norm, n.weights)); err != nil {
 			t.Fatal(err)
 		}
 		sum = make([]int32, n.mechanism.Dim+1)
@@ -526,7 +498,7 @@ func TestClipsAtThePublishedNorm(t *testing.T) {
 	}
 	g.Absent = 0
 	for _, norm := range []float64{0, -1, math.NaN(), math.Inf(1)} {
-		if err := g.SetParameters(EncodeParameters(norm, centers, n.weights)); err == nil {
+		if err := g.SetParameters(EncodeParameters(norm, n.weights)); err == nil {
 			t.Errorf("a clipping norm of %v is accepted", norm)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/nn/autoencoder"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/stored/prototype" //lint:ignore SA1019 released configs need it
 	"github.com/dploda/dploda/model/diffusion"
 )
 
@@ -12,15 +11,6 @@ import (
 type Source struct {
 	Data    dataset.Dataset
 	Latents *autoencoder.Latents // of Data, or nil
-}
-
-// Pooled is image i as prototypes of a side count it.
-func (s Source) Pooled(i, side int) []float32 {
-	if l := s.Latents; l != nil {
-		return prototype.PoolLatent(l.Values[i], l.Shape.C, l.Shape.H, l.Shape.W, side)
-	}
-	c, h, w := s.Data.Shape()
-	return prototype.Pool(s.Data.Image(i), c, h, w, side)
 }
 
 // Prepare fills e from image i, as copy k of the example with an id.

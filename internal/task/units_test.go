@@ -12,7 +12,6 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/stored/prototype" //lint:ignore SA1019 released configs need it
 )
 
 // wholeOrder is turn's stupid twin: Fisher and Yates's shuffle of all m entries.
@@ -122,7 +121,7 @@ func TestSumOfUnitsIsThatOfSingleUnits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d, e, centers := draws.New(draws.Key(planKey)), n.preparation.NewExample(), testCenters()
+	d, e := draws.New(draws.Key(planKey)), n.preparation.NewExample()
 	channel, gradient := make([]float32, 64), make([]float32, n.mechanism.GradientDim())
 	var loss [1]float32
 	want := make([]int32, n.mechanism.Dim+1)
@@ -134,7 +133,6 @@ func TestSumOfUnitsIsThatOfSingleUnits(t *testing.T) {
 		for k := range copies {
 			i := int(images[order[k%len(images)]])
 			image, label := n.data.Image(i), n.data.Label(i)
-			prototype.Channel(channel, centers.Center(label, centers.Nearest(prototype.Pool(image, 1, 8, 8, 8), label)))
 			if err := n.preparation.Prepare(e, d, uint64(id), k, image, label, channel); err != nil {
 				t.Fatal(err)
 			}
@@ -191,7 +189,7 @@ func TestAUnitsGradientIsTheMeanOfItsImages(t *testing.T) {
 	}
 	g, n := newGradient(t, 1, 16)
 	g.Copies = copies
-	d, e, centers := draws.New(draws.Key(planKey)), n.preparation.NewExample(), testCenters()
+	d, e := draws.New(draws.Key(planKey)), n.preparation.NewExample()
 	mean := func(imageOf func(k int) uint32) []int32 {
 		channel, one, sum := make([]float32, 64), make([]float32, n.mechanism.GradientDim()), make([]float32, n.mechanism.GradientDim())
 		var loss [1]float32
@@ -203,7 +201,6 @@ func TestAUnitsGradientIsTheMeanOfItsImages(t *testing.T) {
 			}
 			i := int(imageOf(k))
 			image, label := n.data.Image(i), n.data.Label(i)
-			prototype.Channel(channel, centers.Center(label, centers.Nearest(prototype.Pool(image, 1, 8, 8, 8), label)))
 			if err := n.preparation.Prepare(e, d, id, k, image, label, channel); err != nil {
 				t.Fatal(err)
 			}
@@ -319,7 +316,7 @@ func twoWorlds(t *testing.T) (with, without dataset.Dataset, patients *dataset.U
 	return with, without, dataset.Grouped(labels)
 }
 
-// task is either task of a worker.
+// task is a task of a worker.
 type task interface {
 	Accumulate(ctx context.Context, step uint64, key [32]byte, ids []uint32, sum []int32) error
 }
@@ -347,7 +344,6 @@ func sumOf(t *testing.T, w task, dim, examples int) []int32 {
 func TestAPatientMovesTheSumByDeltaAtMost(t *testing.T) {
 	with, without, patients := twoWorlds(t)
 	gradient, n := newGradient(t, 2, 16)
-	means := newPrototypes(t, with)
 	for name, w := range map[string]struct {
 		task  task
 		dim   int
@@ -356,8 +352,6 @@ func TestAPatientMovesTheSumByDeltaAtMost(t *testing.T) {
 	}{
 		"gradients": {gradient, n.mechanism.Dim, n.mechanism.Delta,
 			func(d dataset.Dataset, u *dataset.Units) { gradient.Data, gradient.Units = d, u }},
-		"prototypes": {means, means.Mechanism.Dim, means.Mechanism.Delta,
-			func(d dataset.Dataset, u *dataset.Units) { means.Data, means.Units = d, u }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			delta := float64(w.delta)
@@ -372,87 +366,5 @@ func TestAPatientMovesTheSumByDeltaAtMost(t *testing.T) {
 				t.Errorf("as 50 units the patient moves the sum by %.3f Δ only: the test sees nothing", d/delta)
 			}
 		})
-	}
-}
-
-// TestPrototypesOfUnitsAreTheNaiveMeans clips the mean of whole vectors, in
-// float64, where the task clips sums on the blocks that they touch.
-func TestPrototypesOfUnitsAreTheNaiveMeans(t *testing.T) {
-	p := newPrototypes(t, noisyImages(testExamples))
-	p.Units = testGroups
-	dim, delta := p.Mechanism.Dim, float64(p.Mechanism.Delta)
-	for i, id := range append(groupIDs(), groupIDs()...) {
-		if i == testGroups.Len() {
-			p.Data = negative{p.Data}
-		}
-		images := testGroups.Images(int(id))
-		mean := make([]float64, dim)
-		for _, i := range images {
-			image, label := p.Data.Image(int(i)), p.Data.Label(int(i))
-			pooled := prototype.Pool(image, 1, 8, 8, 8)
-			at := (label*2 + p.Centers.Nearest(pooled, label)) * 65
-			for j, x := range pooled {
-				mean[at+j] += float64(x) / float64(len(images))
-			}
-			mean[at+64] += p.Centers.Spec.CountWeight() / float64(len(images))
-		}
-		norm := 0.0
-		for _, x := range mean {
-			norm += x * x
-		}
-		scale := math.Min(1, p.Mechanism.ClipNorm/math.Sqrt(norm)) * delta / p.Mechanism.ClipNorm
-		got := make([]int32, dim+1)
-		if err := p.Accumulate(context.Background(), 0, [32]byte{}, []uint32{id}, got); err != nil {
-			t.Fatal(err)
-		}
-		if got[dim] != 1 || !clip.Within(got[:dim], p.Mechanism.DeltaSq()) {
-			t.Errorf("unit %d of %d images counts %d, or exceeds Delta", id, len(images), got[dim])
-		}
-		for j, x := range mean {
-			if d := math.Abs(float64(got[j]) - x*scale); d > 1e-5*delta {
-				t.Fatalf("unit %d of %d images: coordinate %d is %d, want %.1f", id, len(images), j, got[j], x*scale)
-			}
-		}
-	}
-	// Shares change nothing, and nothing of one unit is left for the next.
-	whole, split := make([]int32, dim+1), make([]int32, dim+1)
-	for _, part := range [][]uint32{groupIDs(), groupIDs()[4:], groupIDs()[:4]} {
-		sum := split
-		if len(part) == testGroups.Len() {
-			sum = whole
-		}
-		if err := p.Accumulate(context.Background(), 0, [32]byte{}, part, sum); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if !slices.Equal(whole, split) {
-		t.Error("the sum of two shares in another order is another sum")
-	}
-}
-
-// TestPrototypesOfSingleImagesTakeOneBlock: a unit of one image contributes, to
-// the bit, its block alone through clip.Contribution.
-func TestPrototypesOfSingleImagesTakeOneBlock(t *testing.T) {
-	p := newPrototypes(t, noisyImages(testExamples))
-	dim := p.Mechanism.Dim
-	for _, id := range allIDs() {
-		image, label := p.Data.Image(int(id)), p.Data.Label(int(id))
-		pooled := prototype.Pool(image, 1, 8, 8, 8)
-		block := p.Mechanism
-		block.Dim = 65
-		v, ok := clip.Contribution(append(pooled, float32(p.Centers.Spec.CountWeight())), 1, 0, block)
-		if !ok {
-			t.Fatal("a contribution of the reference failed its own check")
-		}
-		want := make([]int32, dim+1)
-		copy(want[(label*2+p.Centers.Nearest(pooled, label))*65:], v)
-		want[dim] = 1
-		got := make([]int32, dim+1)
-		if err := p.Accumulate(context.Background(), 0, [32]byte{}, []uint32{id}, got); err != nil {
-			t.Fatal(err)
-		}
-		if !slices.Equal(got, want) {
-			t.Fatalf("image %d contributes something else than its block", id)
-		}
 	}
 }

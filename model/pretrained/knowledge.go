@@ -39,7 +39,7 @@ func (b *Base) loadKnowledge(folder string) error {
 			return err
 		}
 		if err := f.parse(content); err != nil {
-			return fmt.Errorf("%s: %w; make it anew with 'dploda features', or remove it", path, err)
+			return fmt.Errorf("%s: %w; bring it back, or remove it", path, err)
 		}
 		sum := sha256.Sum256(content)
 		all = fmt.Appendf(all, "%s %x\n", f.name, sum)
@@ -67,25 +67,12 @@ func (b *Base) checkKnowledge(folder string) error {
 	return nil
 }
 
-// TeachersEncoder is the base's own, or for grey images the shipped one.
-//
-// Deprecated: use the guide's encoder, which `dploda init --hours` configures (docs/other-methods.md).
-func (b *Base) TeachersEncoder() (*encoder.Encoder, error) {
-	switch {
-	case b.Encoder != nil:
-		return b.Encoder, nil
-	case b.Traits.Image[0] == 1:
-		return encoder.Shipped()
-	}
-	return nil, fmt.Errorf("base %s brings no encoder, and the shipped one is for grey images: add one with 'dploda features CONFIG --base BASE' (docs/other-methods.md)", b.Source)
-}
-
 // PublicFeatures are the vectors of the public images by an encoder.
 func (b *Base) PublicFeatures(e *encoder.Encoder) ([][]float32, error) {
 	if p := b.Public; p != nil && p.Encoder == e.Hash && len(p.Features[0]) == e.Dimensions() {
 		return p.Features, nil
 	}
-	return nil, fmt.Errorf("base %s brings no public images with its encoder's features: add both at once, by knowledge.images and knowledge.encoder, with 'dploda features CONFIG --base BASE'", b.Source)
+	return nil, fmt.Errorf("base %s brings no public images with its encoder's features: give its run's base with --base", b.Source)
 }
 
 // SaveKnowledge writes the encoder and the images, those that there are, into the folder of
@@ -113,14 +100,4 @@ func write(path string, encode func() ([]byte, error)) error {
 		return err
 	}
 	return disk.Write(path, content)
-}
-
-// NetworkFolder is where the network of a base lies that is a folder: within a pipeline's, if
-// source is one.
-func NetworkFolder(source string) (string, error) {
-	if IsBuiltin(source) {
-		return "", fmt.Errorf("%s is inside the program, where nothing can be added: give a folder for a copy of it with --out", source)
-	}
-	place, err := locate(source)
-	return place.network, err
 }

@@ -90,7 +90,7 @@ func sampled(g *sampler.Generator) ([]safetensors.Tensor, error) {
 	noise, class := make([]float32, checkExamples*size), make([]float32, checkExamples)
 	pixels := make([]float32, checkExamples*codec.Size())
 	random := draws.New(g.Key)
-	requests := d.Requests(slices.Collect(UpTo(checkExamples)))
+	requests := d.Requests(slices.Collect(sampler.Range(0, checkExamples)))
 	for i, r := range requests {
 		random.Stream(r.Index, 0, draws.Start).Normals(noise[i*size : (i+1)*size])
 		class[i] = float32(r.Class)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/model/adapter"
 )
 
@@ -22,13 +23,13 @@ func Open(files SharedFiles) (*Generator, error) {
 		return nil, err
 	}
 	g := &Generator{
-		Base: m.base, Adapter: m.adapter, Times: m.Times(), Classes: m.Classes, Turn: slices.Collect(UpTo(len(m.Classes))),
-		Settings: m.Sample, Key: key, Threads: runtime.NumCPU(), Device: deviceFor(m.adapter), encoder: m.linked.Encoder,
+		Base: m.base, Adapter: m.adapter, Classes: m.Classes, Turn: slices.Collect(sampler.Range(0, len(m.Classes))),
+		Settings: m.Sample, Key: key, Threads: runtime.NumCPU(), Device: deviceFor(m.adapter), opened: m.linked,
 	}
 	if m.linked.Turn != nil {
 		g.Turn = m.linked.Turn
 	}
-	return g, g.Attach(m.Recipe, m.files)
+	return g, nil
 }
 
 // deviceFor is what gives the bytes of an adapter's run again, where this process has it. A base

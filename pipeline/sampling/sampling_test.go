@@ -212,7 +212,7 @@ func TestSharedFilesThatDoNotBelong(t *testing.T) {
 		change func(*SharedFiles)
 		want   string
 	}{
-		{func(f *SharedFiles) { f.Run = other }, "--run says where adapter and prototypes are"},
+		{func(f *SharedFiles) { f.Run = other }, "--run says where the adapter is"},
 		{func(f *SharedFiles) { f.Adapter = "" }, "no fine-tuned model is given"},
 		{func(f *SharedFiles) { f.Adapter = "nothing" }, "there is no adapter nothing"},
 		{func(f *SharedFiles) { f.Base = tinyBase(t, 2) }, "belongs to another base model"},

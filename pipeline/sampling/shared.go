@@ -1,7 +1,6 @@
 package sampling
 
 import (
-	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -23,13 +22,12 @@ import (
 
 // SharedFiles says where the files of a fine-tuned model are. Run alone
 // suffices for a run of a base that is shipped; without Run, Adapter is needed.
-// The other files lie beside it, unless Prototypes says otherwise.
+// The other files lie beside it.
 type SharedFiles struct {
-	Run        string // a run's folder, or its share/ wherever it was copied
-	Base       string // as in a config; "" finds it by its hash: see findBase
-	Adapter    string
-	Prototypes string
-	Encoder    string // the folder of the guide's; "" finds it by its hash: see FindEncoder
+	Run     string // a run's folder, or its share/ wherever it was copied
+	Base    string // as in a config; "" finds it by its hash: see findBase
+	Adapter string
+	Encoder string // the folder of the guide's; "" finds it by its hash: see FindEncoder
 }
 
 // sharedModel is a fine-tuned model as whoever has the shared files knows it.
@@ -83,11 +81,7 @@ func openShared(files SharedFiles) (*sharedModel, error) {
 	if err := m.fits(); err != nil {
 		return nil, fmt.Errorf("%s %w", files.Adapter, err)
 	}
-	flagged, err := files.flagged(m.Recipe)
-	if err != nil {
-		return nil, err
-	}
-	if m.files, err = readReleased(m.share, m.Recipe, flagged); err != nil {
+	if m.files, err = readReleased(m.share, m.Recipe); err != nil {
 		return nil, err
 	}
 	m.files[AdapterFile] = content
@@ -116,14 +110,14 @@ func (m *sharedModel) verify() error {
 	return err
 }
 
-// readReleased reads the files that a recipe names, from share unless paths says otherwise.
-func readReleased(share string, recipe *results.Recipe, paths map[string]string) (files map[string][]byte, err error) {
+// readReleased reads the files that a recipe names from share.
+func readReleased(share string, recipe *results.Recipe) (files map[string][]byte, err error) {
 	files = map[string][]byte{}
 	for _, name := range slices.Sorted(maps.Keys(recipe.Hashes())) {
 		if !slices.ContainsFunc(runplan.Formats(), func(f sampler.Format) bool { return f.File == name }) {
 			return nil, fmt.Errorf("the adapter is sampled with %q, which this dploda cannot read: use the one that wrote it", name)
 		}
-		path := cmp.Or(paths[name], filepath.Join(share, name))
+		path := filepath.Join(share, name)
 		if files[name], err = os.ReadFile(path); errors.Is(err, fs.ErrNotExist) {
 			return nil, fmt.Errorf("the adapter needs more files, and %s is missing: copy it there from the run's share/", path)
 		} else if err != nil {
@@ -166,8 +160,8 @@ func (m *sharedModel) fits() error {
 // fromRun fills in what a run's folder, or a copy of its share/, says, and returns the base
 // that the run's config names, "" where there is none.
 func (f *SharedFiles) fromRun() (base string, err error) {
-	if f.Adapter != "" || f.Prototypes != "" {
-		return "", badOption("--run says where adapter and prototypes are: leave --adapter and --prototypes out")
+	if f.Adapter != "" {
+		return "", badOption("--run says where the adapter is: leave --adapter out")
 	}
 	share := f.Run
 	switch {
@@ -228,5 +222,5 @@ func (m *sharedModel) key(seed *uint64) ([32]byte, error) {
 	if _, err := hex.Decode(id[:], []byte(m.RunID)); err != nil {
 		return [32]byte{}, err
 	}
-	return Key(id, seed), nil
+	return sampler.Key(id, seed), nil
 }

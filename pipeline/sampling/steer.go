@@ -63,7 +63,7 @@ func Steer(ctx context.Context, o SteerOptions) (*SteerReport, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := opened.internal()
+	g := opened.sampler()
 	g.Threads = cmp.Or(o.Threads, runtime.NumCPU())
 	steerer, ok := sampler.First[sampler.Steerer](g)
 	if !ok {

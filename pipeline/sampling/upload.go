@@ -28,11 +28,11 @@ func (opts SampleOptions) Inputs() (*Inputs, error) {
 	if err != nil {
 		return nil, err
 	}
-	given := map[string]string{AdapterFile: opts.Files.Adapter, PrototypesFile: opts.Files.Prototypes}
 	in := &Inputs{Name: m.Name, Base: m.base, Images: s.Sample.Images, Paths: map[string]string{}}
 	for name := range m.files {
-		in.Paths[name] = cmp.Or(given[name], filepath.Join(m.share, name))
+		in.Paths[name] = filepath.Join(m.share, name)
 	}
+	in.Paths[AdapterFile] = cmp.Or(opts.Files.Adapter, in.Paths[AdapterFile])
 	for _, name := range []string{results.StatementFile, results.StatementTextFile, "report.json"} {
 		if disk.Exists(m.share, name) {
 			in.Paths[name] = filepath.Join(m.share, name)

@@ -2,7 +2,7 @@
 name: tiny
 data: {kind: drawn-private, public: true, train_images: 300, test_images: 60, nominal_size: 300, seed: 11}
 base: testdata/base
-prototypes: {clusters: 2, rounds: 2, noise_multiplier: 10}
+mixture: {format: 3, share: 0.2, components: 1}
 adapter: {rank: 1}
 finetune:
   {batch: 32, steps: 8, clip: 1e-3, learning_rate: 0.03, final_learning_rate: 0.003, optimizer: dp-adam, adaptive_clip: {quantile: 0.5}}

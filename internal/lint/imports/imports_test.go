@@ -21,7 +21,7 @@ var groups = map[string][]string{
 		"internal/network", "internal/nn/vit", "internal/numeric", "internal/process", "internal/regions", "internal/safetensors",
 		"internal/drawn", "internal/sites", "internal/storage", "internal/wire",
 	},
-	"MODELS": {"model", "internal/nn", "internal/numeric/fmath", "internal/stored"},
+	"MODELS": {"model", "internal/nn", "internal/numeric/fmath"},
 	"COORDINATOR": {
 		"coordinator", "internal/cluster/api", "internal/cluster/bases", "internal/cluster/blobs", "internal/cluster/jobs",
 		"internal/cluster/peer", "internal/cluster/replica", "internal/cluster/salvage",
@@ -30,7 +30,8 @@ var groups = map[string][]string{
 	"RUN": {
 		"pipeline", "internal/compare", "internal/crew", "internal/demo", "internal/evaluate", "internal/inputs", "internal/inspect",
 		"internal/method", "internal/parts", "internal/phase", "internal/pretraining", "internal/public", "internal/report", "internal/runner",
-		"internal/runplan", "internal/sampler", "internal/setup", "internal/statedir", "internal/statistics", "internal/watch",
+		"internal/runplan", "internal/sampler", "internal/setup", "internal/statedir", "internal/statistics", "internal/stored",
+		"internal/watch",
 	},
 }
 
@@ -98,7 +99,6 @@ var layers = map[string][]string{
 	"internal/public":              {"dataset", "LIBRARIES"},
 	"model":                        {"MODELS", "internal/numeric/linalg", "internal/numeric/resample", "internal/numeric/warp", "internal/device", "internal/storage/disk", "internal/safetensors", "internal/numeric/optim", "internal/format/floatbits", "internal/numeric/tensors", "dataset", "internal/drawn"},
 	"internal/nn":                  {"MODELS", "internal/numeric/linalg", "internal/numeric/resample", "internal/numeric/warp", "internal/device", "internal/storage/disk", "internal/safetensors", "internal/numeric/optim", "internal/format/floatbits", "internal/numeric/tensors", "dataset", "internal/drawn"},
-	"internal/stored":              {"MODELS", "internal/numeric/linalg", "internal/numeric/resample", "internal/numeric/warp", "internal/device", "internal/storage/disk", "internal/safetensors", "internal/numeric/optim", "internal/format/floatbits", "internal/numeric/tensors", "dataset", "internal/drawn"},
 	"internal/numeric/fmath":       {},
 	"internal/nn/vit":              {"internal/nn/encoder", "internal/numeric/resample", "internal/device", "internal/storage/disk", "internal/safetensors"},
 	// ... but for the public bases, which are files, and have names in a cluster.
@@ -164,10 +164,10 @@ var layers = map[string][]string{
 	"internal/statistics":          {"internal/sampler", "MODELS", "LIBRARIES"},                                                                                                                                      // of one image; no units, no sums
 	"internal/evaluate/labelprobe": {"internal/phase", "pipeline/results", "internal/nn/draws", "dataset", "internal/attributes", "internal/regions", "internal/device", "internal/numeric", "internal/safetensors"}, // not the encoder
 	"internal/evaluate/segmenter":  {"internal/phase", "pipeline/results", "internal/nn/batch", "internal/nn/draws", "dataset", "internal/regions", "internal/device", "internal/numeric", "internal/safetensors"},   // nor here
-	"internal/stored/compat":       {"internal/phase", "internal/sampler", "pipeline/results", "MODELS", "internal/config"},
-	"internal/method":              {"internal/stored/compat", "internal/evaluate/labelprobe", "internal/evaluate/segmenter", "internal/phase", "internal/statistics", "pipeline/privacy", "pipeline/results", "internal/sampler", "internal/pretraining", "internal/watch", "dp/plan", "dp/clip", "dp/account", "dp/domain", "internal/audit", "COORDINATOR", "WORKERS", "MODELS", "checkpoint", "dataset", "LIBRARIES"},
+	"internal/stored":              {"internal/method/guide", "internal/method/mixture", "internal/phase/effects", "internal/statistics", "internal/sampler", "pipeline/results", "MODELS", "dataset", "LIBRARIES"},
+	"internal/method":              {"internal/evaluate/labelprobe", "internal/evaluate/segmenter", "internal/phase", "internal/statistics", "pipeline/privacy", "pipeline/results", "internal/sampler", "internal/pretraining", "internal/watch", "dp/plan", "dp/clip", "dp/account", "dp/domain", "internal/audit", "COORDINATOR", "WORKERS", "MODELS", "checkpoint", "dataset", "LIBRARIES"},
 	// What is known before a run: no private image, no ledger's file, no noise.
-	"internal/runplan":           {"internal/stored/compat", "internal/method", "internal/phase", "internal/inputs", "pipeline/privacy", "internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "WORKERS", "MODELS", "dataset", "LIBRARIES"},
+	"internal/runplan":           {"internal/stored", "internal/method", "internal/phase", "internal/inputs", "pipeline/privacy", "internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "WORKERS", "MODELS", "dataset", "LIBRARIES"},
 	"internal/setup/forecast":    {"RUN", "internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "MODELS", "dataset", "LIBRARIES"},
 	"internal/setup/draft":       {"internal/inputs", "RUN", "dp/ledger", "MODELS", "dataset", "LIBRARIES"},
 	"internal/audit/canaries":    {"internal/setup/draft", "dataset", "LIBRARIES"},
@@ -186,7 +186,7 @@ var layers = map[string][]string{
 	"internal/report/metrics":    {"internal/phase/dpsgd", "pipeline/results", "LIBRARIES"},
 	// Released values: no ledger and no noise.
 	"internal/sampler":  {"pipeline/results", "MODELS", "internal/task", "dataset", "LIBRARIES"},
-	"pipeline/sampling": {"internal/stored/compat", "internal/parts", "internal/public", "internal/sampler", "internal/runplan", "pipeline/results", "internal/watch", "MODELS", "internal/task", "checkpoint", "dataset", "LIBRARIES"},
+	"pipeline/sampling": {"internal/stored", "internal/parts", "internal/public", "internal/sampler", "internal/runplan", "pipeline/results", "internal/watch", "MODELS", "internal/task", "checkpoint", "dataset", "LIBRARIES"},
 	// What people see of a run, which it cannot change.
 	"internal/report/page": {"pipeline/privacy", "pipeline/results", "internal/watch", "dp/ledger", "dataset", "LIBRARIES"},
 	// Public images: no part of the privacy mechanism.
@@ -270,9 +270,6 @@ func check(t *testing.T, rel, path string) {
 		if ours && namesAPhase(rel, target) {
 			t.Errorf("%s imports the phase %s: the run walks runplan.Methods, and names none", rel, target)
 		}
-		if ours && buildsOnSuperseded(rel, target) {
-			t.Errorf("%s imports the superseded %s: build on the mixture and the guide", rel, target)
-		}
 		if ours && callsKernels(pkg, target) {
 			t.Errorf("%s imports %s: work on images goes into op lists, which any device runs; small vectors are for internal/numeric", rel, target)
 		}
@@ -291,7 +288,7 @@ func checkOutside(t *testing.T, rel, pkg, imported string) {
 		t.Errorf("%s imports %s: it serves arguments, sizes and times; internal/network/admin serves what may be seen", rel, imported)
 	case strings.HasPrefix(imported, "github.com/prometheus/") && pkg != "internal/network/admin":
 		t.Errorf("%s imports %s: what is counted goes through internal/network/admin, whose numbers are listed one by one", rel, imported)
-	case strings.HasPrefix(imported, "gorgonia.org/") && !slices.ContainsFunc([]string{"model", "dataset", "internal/stored", "internal/numeric/tensors"}, func(tree string) bool { return within(pkg, tree) }):
+	case strings.HasPrefix(imported, "gorgonia.org/") && !slices.ContainsFunc([]string{"model", "dataset", "internal/numeric/tensors"}, func(tree string) bool { return within(pkg, tree) }):
 		t.Errorf("%s imports %s: tensors are what Go programs get of models and images; who serves a cluster moves bytes", rel, imported)
 	case imported == "C":
 		t.Errorf("%s imports C: dploda builds without a C compiler", rel)
@@ -338,18 +335,18 @@ func inGroup(pkg, group string) bool {
 
 func within(pkg, tree string) bool { return pkg == tree || strings.HasPrefix(pkg, tree+"/") }
 
-// namesAPhase allows a method's packages only to that method, to the registry, to init, and to the superseded methods.
+// namesAPhase allows a method's packages only to that method, to the registry, to init, and to the readers of stored files.
 func namesAPhase(file, target string) bool {
-	const methods = "internal/method/"
+	const methods, registry = "internal/method/", "internal/runplan/phases.go"
 	file = filepath.ToSlash(file)
 	rest, ok := strings.CutPrefix(target, methods)
 	name, _, _ := strings.Cut(rest, "/")
-	return ok && !within(file, methods+name) && !within(file, door) && file != registry && file != "internal/setup/draft/methods.go"
+	return ok && !within(file, methods+name) && !within(file, "internal/stored") && file != registry && file != "internal/setup/draft/methods.go"
 }
 
 // callsKernels reports that a part of a run, such as a method, bypasses the device.
 func callsKernels(pkg, target string) bool {
-	return inGroup(pkg, "RUN") && within(target, "internal/device/cpu") && target != "internal/device/cpu"
+	return inGroup(pkg, "RUN") && pkg != "internal/stored/distill" && within(target, "internal/device/cpu") && target != "internal/device/cpu"
 }
 
 // TestLayersCanFail proves that the check refuses what it should.

@@ -2,10 +2,10 @@ package outlets
 
 // allowedCalls are the calls that write a log, show something or append a metric.
 var allowedCalls = map[string]string{
-	`internal/method/guide: m.Format.With(holdsEarlier, &sampler.Format{Open: openEarlier, Describe: describeEarlier})`:                                    "no logger: it adds a reader of files",
-	`internal/method/mixture: FormatOf(read).With(latent.Holds, &latent.Format)`:                                                                           "no logger: it adds a reader of files",
-	`internal/method/superseded: m.Format.With(mixture4.Container.Holds, mixture.FormatOf(read4))`:                                                         "no logger: it adds a reader of files",
-	`internal/method/superseded: m.Format.With(mixture4.Container.Holds, mixture.FormatOf(read4)).With(mixture5.Container.Holds, mixture.FormatOf(read5))`: "no logger: it adds a reader of files",
+	`internal/method/mixture: FormatOf(read).With(latent.Holds, &latent.Format)`:           "no logger: it adds a reader of files",
+	`internal/stored: own.With(guides.Holds, guides.Format)`:                               "no logger: it adds a reader of files",
+	`internal/stored: own.With(mixture4.Container.Holds, mixture.FormatOf(mixture4.Read))`: "no logger: it adds a reader of files",
+	`internal/stored: own.With(mixture5.Container.Holds, mixture.FormatOf(mixture5.Read))`: "no logger: it adds a reader of files",
 
 	// Machines that join by invitation.
 	`internal/cluster: n.log.Error("a machine could not be admitted", "cause", err)`:                                                                "paths in the authority's folder",
@@ -201,15 +201,12 @@ var allowedCalls = map[string]string{
 	`internal/evaluate/features: obs.Note(fmt.Sprintf("epoch %d classifies %.1f %% of %d held-out public images rightly", trained.Epoch, 100*classifier.Accuracy(heldOut, predicted), heldOut.Len()))`: "of the making of features, on public images",
 	`internal/runner: w.obs.Note(i.Note)`: noImages,
 
-	`internal/runner: r.obs.Stage("compute the images' latents")`:               noImages,
-	`internal/method/superseded/teacher: o.Observer.Stage("score the teacher")`: noImages,
-	`internal/pretraining: obs.Progress(progress)`:                              "of a pre-training, on public images",
-	`internal/pretraining: obs.Stage(p.stage)`:                                  noImages,
-	`internal/pretraining: g.obs.Stage(stageEncode)`:                            noImages,
+	`internal/runner: r.obs.Stage("compute the images' latents")`: noImages,
+	`internal/pretraining: obs.Progress(progress)`:                "of a pre-training, on public images",
+	`internal/pretraining: obs.Stage(p.stage)`:                    noImages,
+	`internal/pretraining: g.obs.Stage(stageEncode)`:              noImages,
 	`internal/pretraining: obs.Note(fmt.Sprintf("the autoencoder of %d parameters gives %d of the images back with a PSNR of %.1f dB: see %s", a.Parameters(), n, psnr, reconstructionsFile))`: "of public images",
-	`internal/pretraining: obs.Stage(stageEncode)`: noImages,
-	`internal/pretraining: w.obs.Progress(watch.Progress{Stage: stageEncode, Done: w.done, Total: w.Len(), Unit: "images"})`:                    "of public images",
-	`internal/pretraining: obs.Note(fmt.Sprintf("the encoder %s tells %d features of an image", base.Encoder.Name, base.Encoder.Dimensions()))`: "of a public network",
+	`internal/pretraining: w.obs.Progress(watch.Progress{Stage: stageEncode, Done: w.done, Total: w.Len(), Unit: "images"})`:                                                                   "of public images",
 	`internal/pretraining: t.obs.Stage(stagePretrain)`:                                                                                    noImages,
 	`internal/pretraining: t.obs.Stage("read the public images")`:                                                                         noImages,
 	`internal/pretraining: t.obs.Progress(progress)`:                                                                                      "of a pre-training, on public images",

@@ -17,7 +17,6 @@ import (
 	"github.com/dploda/dploda/internal/phase/dpsgd"
 	"github.com/dploda/dploda/internal/pretraining"
 	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/internal/stored/prototype" //lint:ignore SA1019 released configs need it
 	"github.com/dploda/dploda/internal/task"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
@@ -36,12 +35,6 @@ type finetune struct {
 	adapter adapter.Spec
 	run     *phase.Run
 }
-
-// An earlier phase and its learner may fill the base's conditioning channels.
-type (
-	conditioningPhase   interface{ ConditionSpec() prototype.Spec }
-	conditioningLearner interface{ Conditions() []byte }
-)
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
 	if !r.Spec.HasBase() {
@@ -97,9 +90,6 @@ func (p *finetune) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) 
 		if g.Preparation.Tables, g.Time, err = base.Schedule(); err != nil {
 			return err
 		}
-		if conditions, ok := phase.Find[conditioningPhase](p.run.Phases); ok {
-			g.Centers, g.Preparation.Mix = prototype.New(conditions.ConditionSpec()), diffusion.Mix{None: drop, Both: 1 - drop}
-		}
 		g.Data, g.Latents = w.Thumbnails(base), w.Latents
 		return g.Preparation.Validate()
 	})
@@ -125,9 +115,6 @@ func (p *finetune) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learne
 		if q.Name == unet.ClassEmbedding+".weight" {
 			model.Group = dpsgd.Group{Offset: q.Offset, Len: q.Len(), RateScale: float32(p.run.Spec.Adapter.ClassMultiplier)}
 		}
-	}
-	if conditions, ok := phase.Find[conditioningLearner](c.Earlier); ok {
-		model.Conditions = conditions.Conditions
 	}
 	return dpsgd.NewLearner(p.run.Spec.Finetune, m, model)
 }

@@ -20,7 +20,7 @@ import (
 func audited(r *phase.Run, _ int) error {
 	r.Classes, r.Spec.Guide = r.Classes[:3], &config.Guide{Format: config.Format, Share: 0.1, Steps: 7}
 	return r.Add(phase.Method{New: func(r *phase.Run) (phase.Phase, error) {
-		p := newGuide(r, blocksOf)
+		p := newGuide(r)
 		err := p.calibrateShare()
 		p.trust = 1
 		return p, err

@@ -95,7 +95,7 @@ func TestANewKindNeedsOnlyItsRegistration(t *testing.T) {
 		for range textures.MaxCohort {
 			c.Images = append(c.Images, textured(plain, c.Random))
 		}
-		if err := compiled(t, link{r}, encoder).Enlarge(t.Context(), []sampler.Cohort{c}); err != nil {
+		if err := compiled(t, Link{r}, encoder).Enlarge(t.Context(), []sampler.Cohort{c}); err != nil {
 			t.Fatal(err)
 		}
 		for _, image := range c.Images {

@@ -14,10 +14,10 @@ import (
 )
 
 // SeesLayouts implements sampler.Judge.
-func (l link) SeesLayouts() bool { return l.models[len(l.models)-1].Slow }
+func (l Link) SeesLayouts() bool { return l.models[len(l.models)-1].Slow }
 
 // Discrepancies implements sampler.Judge, by the last slow statistics if there are any, and in the metric of steering.
-func (l link) Discrepancies(ctx context.Context, g *sampler.Generator, thumbnails dataset.Dataset) ([]float64, error) {
+func (l Link) Discrepancies(ctx context.Context, g *sampler.Generator, thumbnails dataset.Dataset) ([]float64, error) {
 	m, shape := l.texture(), l.thumbnail()
 	if l.SeesLayouts() {
 		m, shape = l.models[len(l.models)-1], l.image()

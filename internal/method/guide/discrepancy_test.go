@@ -14,7 +14,7 @@ import (
 // Guidance stands for contrast here, of which one value is that of the private images.
 func TestATrialFindsTheGuidanceThatMatchesTheRelease(t *testing.T) {
 	for _, encoder := range []*vit.Model{nil, vit.Random(1)} {
-		l := link{decoded(t, phasetest.Fit(t, withEncoder(encoder), guideAt(100, 30), threeTextures(t), nil))}
+		l := Link{decoded(t, phasetest.Fit(t, withEncoder(encoder), guideAt(100, 30), threeTextures(t), nil))}
 		for _, want := range []float64{0, 0.5, 1.5} {
 			got, err := trial.Choose(trial.Setting{Guidance: 1.5}, l.SeesLayouts(), func(s trial.Setting) ([]float64, error) {
 				random := phasetest.Random(2)

@@ -22,7 +22,7 @@ func TestEachImageOfACohortShowsItsOwnAttribute(t *testing.T) {
 	spec := todayAt(20, 12)
 	r := decoded(t, phasetest.Fit(t, Method, spec, phasetest.Labelled{Dataset: images, Schema: phasetest.Binary(1), Row: row}, nil))
 	apart := func() bool {
-		cohorts, s := []sampler.Cohort{{}}, compiled(t, link{r}, nil)
+		cohorts, s := []sampler.Cohort{{}}, compiled(t, Link{r}, nil)
 		c := &cohorts[0]
 		for i := range r.Steering.Cohort {
 			c.Images, c.Attributes = append(c.Images, textured(plain, random)), append(c.Attributes, row(i))

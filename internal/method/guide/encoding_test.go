@@ -53,7 +53,7 @@ func TestAnEncoderSteersTowardItsClassMeans(t *testing.T) {
 		for range r.Steering.Cohort {
 			c.Images = append(c.Images, textured(plain, random))
 		}
-		if err := compiled(t, link{r}, encoder).Enlarge(t.Context(), []sampler.Cohort{c}); err != nil {
+		if err := compiled(t, Link{r}, encoder).Enlarge(t.Context(), []sampler.Cohort{c}); err != nil {
 			t.Fatal(err)
 		}
 		const crops = 256
@@ -99,7 +99,7 @@ func TestBothTrainingsGoOnFromAnyStep(t *testing.T) {
 func TestAGuideRefusesAnotherEncoder(t *testing.T) {
 	s := settings{Image: [3]int{1, 12, 12}, Thumbnail: [2]int{12, 12}, Depth: compactDepth, Classes: 2, Steering: textures.SteeringFor(0), Blocks: []block{{"pooled", pooled.NewSettings(vit.Random(1), square)}}}
 	for _, encoder := range []*vit.Model{nil, vit.Random(2)} {
-		if _, err := (link{newRelease(s)}).Compile(&sampler.Generator{Device: cpu.New(), Encoder: encoder}); err == nil {
+		if _, err := (Link{newRelease(s)}).Compile(&sampler.Generator{Device: cpu.New(), Encoder: encoder}); err == nil {
 			t.Error("it steers without its encoder")
 		}
 	}
@@ -120,7 +120,7 @@ func TestAnEncoderLeavesFlatGroundFlat(t *testing.T) {
 		for range s.Steering.Cohort {
 			c.Images = append(c.Images, slices.Clone(start))
 		}
-		if err := compiled(t, link{r}, encoder).Enlarge(t.Context(), []sampler.Cohort{c}); err != nil {
+		if err := compiled(t, Link{r}, encoder).Enlarge(t.Context(), []sampler.Cohort{c}); err != nil {
 			t.Fatal(err)
 		}
 		var ground, thing float32

@@ -13,7 +13,8 @@ import (
 	"github.com/dploda/dploda/internal/sampler"
 )
 
-var container = sampler.Container{Kind: name, Version: strconv.Itoa(config.Format)}
+// Container identifies the file.
+var Container = sampler.Container{Kind: name, Version: strconv.Itoa(config.Format)}
 
 // UnmarshalJSON reads the settings of the type that the name has.
 func (b *block) UnmarshalJSON(text []byte) error {
@@ -44,7 +45,7 @@ func (s settings) fit(values int) bool {
 
 func decode(content []byte) (r *release, _ error) {
 	var s settings
-	err := container.Decode(content, &s, func(values int) []safetensors.Tensor {
+	err := Container.Decode(content, &s, func(values int) []safetensors.Tensor {
 		if !s.valid() || !s.fit(values) {
 			return nil
 		}

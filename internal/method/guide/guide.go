@@ -19,7 +19,10 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-const name, file = "guide", "guide.safetensors"
+const name = "guide"
+
+// File is the name of the guide in share/.
+const File = "guide.safetensors"
 
 // Method registers the phase.
 var Method = phase.Method{New: newPhase, Format: format, Membership: membership, Audit: audited, Attack: audit.Attack{Name: name, Design: audit.EveryStage}}
@@ -59,7 +62,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	if !r.Spec.Guide.Current() {
 		return nil, nil
 	}
-	p := newGuide(r, blocksOf)
+	p := newGuide(r)
 	if err := p.check(); err != nil {
 		return nil, err
 	}
@@ -67,15 +70,15 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 }
 
 // newGuide is not yet calibrated.
-func newGuide(r *phase.Run, blocks func(*phase.Run, settings) []block) *guide {
+func newGuide(r *phase.Run) *guide {
 	p := &guide{run: r, settings: newSettings(r, r.Base.Traits.Image, [2]int(r.Base.Thumbnails().Traits.Image[1:])), trust: 1}
-	p.settings.Blocks = blocks(r, p.settings)
+	p.settings.Blocks = blocksOf(r, p.settings)
 	if len(r.Classes) > 1 {
 		p.descent = descentShare
 	}
 	p.Info = phase.Info{
-		Name: name, Cheaper: "lower guide.share", File: file,
-		Releases: file + " holds each class's noised count, noised means of the private images' texture statistics and edge maps, and a classifier fitted to noised sums; these steer the drawn images",
+		Name: name, Cheaper: "lower guide.share", File: File,
+		Releases: File + " holds each class's noised count, noised means of the private images' texture statistics and edge maps, and a classifier fitted to noised sums; these steer the drawn images",
 	}
 	p.mentionBlocks()
 	if len(r.Attributes) > 0 {
@@ -136,11 +139,7 @@ func (p *guide) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, 
 }
 
 func (p *guide) Report(ctx context.Context, o *phase.Outcome) error {
-	l, _ := sampler.First[link](o.Generator)
-	return p.report(ctx, o, l)
-}
-
-func (p *guide) report(ctx context.Context, o *phase.Outcome, l link) error {
+	l, _ := sampler.First[Link](o.Generator)
 	section := &results.Phase{Summary: l.Note(), EpsilonAlone: o.EpsilonAlone}
 	if n := l.Classes - l.texture().steered(); n > 0 && l.Classes > 1 {
 		section.Summary += fmt.Sprintf(" The classifier knows %d of the %d classes no better than chance, and does not steer their images.", n, l.Classes)

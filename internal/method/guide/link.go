@@ -11,26 +11,34 @@ import (
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/effects"
 	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/statistics"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
 //go:embed guide.py
 var module []byte
 
-var format = &sampler.Format{File: file, Open: open, Describe: describe}
+var format = &sampler.Format{File: File, Open: open, Describe: describe}
 
-// link implements sampler.Steerer.
-type link struct{ *release }
+// Link steers images by a guide's file. It implements sampler.Steerer.
+type Link struct{ *release }
+
+// Read decodes a guide's file.
+func Read(content []byte) (Link, error) {
+	r, err := decode(content)
+	return Link{r}, err
+}
 
 func open(g *sampler.Generator, _ *results.Recipe, content []byte) (sampler.Link, error) {
-	r, err := decode(content)
+	l, err := Read(content)
 	if err != nil {
 		return nil, err
 	}
-	return link{r}, r.check(g)
+	return l, l.Check(g)
 }
 
-func (r *release) check(g *sampler.Generator) error {
+// Check refuses a generator whose classes, base or attributes are not those of the guide.
+func (r *release) Check(g *sampler.Generator) error {
 	if r.Classes != len(g.Classes) || r.image() != g.Base.Codec().Image || r.thumbnail() != g.Base.Thumbnails().Codec().Image || !phase.DrawsPixels(g.Base) {
 		return fmt.Errorf("it has %d classes of %v values, which do not fit the adapter and its base", r.Classes, r.Image)
 	}
@@ -68,15 +76,23 @@ func (s settings) statistics() string {
 	return strings.Join(names, " and ")
 }
 
-func (l link) CohortSize() int { return l.Steering.Cohort }
+// Statistics describes the kinds of statistics that the guide has.
+func (l Link) Statistics() (kinds []statistics.Info) {
+	for _, m := range l.models {
+		kinds = append(kinds, m.Info)
+	}
+	return kinds
+}
 
-func (l link) ClassCounts() []float32 { return l.texture().counts }
+func (l Link) CohortSize() int { return l.Steering.Cohort }
 
-func (l link) Note() string {
+func (l Link) ClassCounts() []float32 { return l.texture().counts }
+
+func (l Link) Note() string {
 	return "The images were steered toward their classes by differentially private " + l.statistics() + " and a private classifier, and may be easier to classify than real ones."
 }
 
-func (l link) Export(g *sampler.Generator) sampler.Export {
+func (l Link) Export(g *sampler.Generator) sampler.Export {
 	card := l.Note() + fmt.Sprintf(" The run's diffusers pipeline steers %d images of a class together, so fewer take as long. The network alone does not steer", l.CohortSize())
 	if l.enlarges() {
 		card += fmt.Sprintf(", and draws thumbnails of %d x %d pixels", l.Thumbnail[0], l.Thumbnail[1])
@@ -90,5 +106,5 @@ func (l link) Export(g *sampler.Generator) sampler.Export {
 			card += " or else from the hub"
 		}
 	}
-	return sampler.Export{File: file, Module: module, RunSteps: true, Settings: settings, Card: card + "."}
+	return sampler.Export{File: File, Module: module, RunSteps: true, Settings: settings, Card: card + "."}
 }

@@ -5,32 +5,10 @@ import (
 
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/shrinkage"
-	"github.com/dploda/dploda/internal/phase"
 )
 
 // minUnits keeps a noised count positive.
 const minUnits = 1e-3
-
-// classSums are the steps of the meanStage.
-type classSums interface {
-	broadcast() phase.Fields // what only they need
-	contribute(dst []float32, images []uint32, touch func(from, to int), r *reader)
-	add(sum []float32)
-	finish()
-}
-
-// classMeans have a row for each class.
-type classMeans struct{ t *training }
-
-func (classMeans) broadcast() phase.Fields { return nil }
-func (c classMeans) add(sum []float32)     { c.t.estimator().Add(sum) }
-func (c classMeans) finish()               { c.t.setMeans(c.t.Structure()) }
-
-func (c classMeans) contribute(dst []float32, images []uint32, touch func(from, to int), r *reader) {
-	c.t.estimator().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
-		linalg.AddMultiplied(row(r.Data.Label(i)), c.t.emphasis, r.cached(i))
-	})
-}
 
 // setMeans denoises the released means. Noise that is left in a class's mean shows in all its images, and a
 // classifier that learns from these takes it for a mark of the class.

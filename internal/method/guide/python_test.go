@@ -78,8 +78,8 @@ func randomRelease(t *testing.T, s settings, encoder *vit.Model, random *draws.S
 type storer func(*release, *draws.Stream) (_ sampler.Steerer, file []byte, stored any, _ error)
 
 func stored(r *release, _ *draws.Stream) (sampler.Steerer, []byte, any, error) {
-	file, err := container.Encode(r.settings, r.tensors())
-	return link{r}, file, r.settings, err
+	file, err := Container.Encode(r.settings, r.tensors())
+	return Link{r}, file, r.settings, err
 }
 
 // pyTorchCase has what such a guide computes. folder is that of an encoder, or "".

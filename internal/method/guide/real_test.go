@@ -17,7 +17,7 @@ import (
 // moved is how far steering moves a cohort that is given as class 0: the root mean square of the pixels' changes.
 func moved(t *testing.T, r *release, base *pretrained.Base, cohort dataset.Dataset) float32 {
 	t.Helper()
-	g := &sampler.Generator{Base: base, Device: cpu.New(), Chain: []sampler.Link{link{r}}}
+	g := &sampler.Generator{Base: base, Device: cpu.New(), Chain: []sampler.Link{Link{r}}}
 	pixels, err := g.SteerGiven(t.Context(), cohort)
 	if err != nil {
 		t.Fatal(err)

@@ -68,8 +68,8 @@ func (p *guide) newSchedule(m plan.Mechanism, trainings []*training) (*schedule,
 
 func (s *schedule) learner(c *phase.Coordinator) *phase.Fit {
 	s.coordinator = c
-	return &phase.Fit{Estimator: s, Broadcast: s.broadcast, Mechanism: s.mechanism, File: file, Describe: func(recipe *results.Recipe, hash string) {
-		recipe.AddFile(file, hash)
+	return &phase.Fit{Estimator: s, Broadcast: s.broadcast, Mechanism: s.mechanism, File: File, Describe: func(recipe *results.Recipe, hash string) {
+		recipe.AddFile(File, hash)
 	}}
 }
 
@@ -126,7 +126,7 @@ func (s *schedule) Update(step int, sum []float32) error {
 // Encode implements phase.Estimator.
 func (s *schedule) Encode() ([]byte, error) {
 	r := s.release((*training).hasMeans)
-	return container.Encode(r.settings, r.tensors())
+	return Container.Encode(r.settings, r.tensors())
 }
 
 // release shares the models of the textures, and of the blocks whose training is useful.
@@ -150,7 +150,7 @@ func (s *schedule) Finish() (usable bool) {
 	t := s.trainings[0]
 	usable = int(t.step) > t.ends[deviationStage]
 	if usable && t.stage() == meanStage {
-		t.classSums.finish()
+		t.setMeans(t.Structure())
 	}
 	return usable
 }

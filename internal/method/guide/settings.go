@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/phase/clipped"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/statistics"
+	"github.com/dploda/dploda/internal/statistics/pooled"
 	"github.com/dploda/dploda/internal/statistics/textures"
 	"github.com/dploda/dploda/internal/statistics/tokens"
 )
@@ -51,6 +52,12 @@ var blockTypes = []blockType{
 		}
 		return tokens.ForRun(r.Encoder, s.image(), r.Spec.Guide)
 	}},
+	// Only a direct classifier is fitted on these.
+	{
+		name:  "pooled",
+		blank: func() statistics.Settings { return new(pooled.Settings) },
+		of:    func(*phase.Run, settings) statistics.Settings { return nil },
+	},
 }
 
 var fullDepth, compactDepth = texture.Depth{Levels: 3, Mapped: 2}, texture.Depth{Levels: 2}

@@ -75,8 +75,37 @@ type steering struct {
 	optimizers []*optimizer
 }
 
-func (l link) Compile(g *sampler.Generator) (sampler.Steering, error) {
+// Compile implements sampler.Steerer.
+func (l Link) Compile(g *sampler.Generator) (sampler.Steering, error) {
 	return l.compile(g, l.passes())
+}
+
+// Targets are what one kind of statistics steers toward in one pass.
+type Targets struct {
+	statistics.Kind
+	Pass  statistics.Pass
+	Means []float32 // [class][feature]
+	Gains []float32 // [feature]
+	Index string    // the device's input that chooses a lane's row of the means
+}
+
+// CompileRetargeted compiles passes in which each kind is replaced by the one that retarget returns. The rows that it
+// returns follow those of the means.
+func (l Link) CompileRetargeted(
+	g *sampler.Generator, retarget func(Targets) (_ statistics.Kind, rows []float32),
+) (sampler.Steering, error) {
+	passes := l.passes()
+	for i, p := range passes {
+		passes[i].models = nil
+		for _, m := range p.models {
+			kind, rows := retarget(Targets{m.kind, p.Pass, m.means, m.gains, m.name(targetName)})
+			own := *m
+			own.kind = kind
+			own.means = slices.Concat(m.means, rows)
+			passes[i].models = append(passes[i].models, &own)
+		}
+	}
+	return l.compile(g, passes)
 }
 
 func (r *release) compile(g *sampler.Generator, passes []pass) (sampler.Steering, error) {

@@ -54,7 +54,7 @@ func decoded(t *testing.T, file []byte) *release {
 // steeredCohort takes a cohort through both passes.
 func steeredCohort(t *testing.T, r *release, class int, start func() []float32) [][]float32 {
 	t.Helper()
-	return steeredBy(t, link{r}, class, start)
+	return steeredBy(t, Link{r}, class, start)
 }
 
 func steeredBy(t *testing.T, l sampler.Steerer, class int, start func() []float32) [][]float32 {
@@ -170,9 +170,9 @@ func degenerate(t *testing.T, method phase.Method, at func(epsilon float64, step
 
 func FuzzDecode(f *testing.F) {
 	fuzzSettings(f, func(s settings) any { return s }, func(r *release, text []byte) (sampler.Steerer, *release, error) {
-		file, _ := container.Encode(json.RawMessage(text), r.tensors())
+		file, _ := Container.Encode(json.RawMessage(text), r.tensors())
 		r, err := decode(file)
-		return link{r}, r, err
+		return Link{r}, r, err
 	})
 }
 
@@ -182,7 +182,7 @@ func FuzzDecodeDirect(f *testing.F) {
 	}, func(r *release, text []byte) (sampler.Steerer, *release, error) {
 		file, _ := containerOf(encoderFormat).Encode(json.RawMessage(text), r.tensors())
 		r, err := decodeDirect(file)
-		return link{r}, r, err
+		return Link{r}, r, err
 	})
 }
 

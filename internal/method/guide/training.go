@@ -33,7 +33,6 @@ type training struct {
 	deviations []float32 // their prior
 	emphasis   []float32 // the features' weights in the sums of the means
 	totals     clipped.Totals
-	classSums  classSums
 	products   clipped.Totals // of the effectStage
 	velocity   []float32      // as the weights
 	shares     []float32      // of the classes among the units
@@ -50,7 +49,7 @@ func (p *guide) newTraining(m *model, part plan.Mechanism, s selection, maxCentr
 		deviations: floats(m.dim), emphasis: floats(m.dim), totals: clipped.Totals{Rows: floats(m.classDim())},
 		velocity: floats(len(m.Weights)), shares: floats(m.classes), tallies: floats(m.classes),
 	}
-	t.classSums, t.state = classMeans{t}, append(t.totals.Fields(), &t.step, t.emphasis, t.velocity, t.shares, t.tallies)
+	t.state = append(t.totals.Fields(), &t.step, t.emphasis, t.velocity, t.shares, t.tallies)
 	centred := max(1, min(p.centreSteps(m, part), maxCentreSteps))
 	descent := max(centred+2, part.Steps-int(p.trust*p.descent*float64(part.Steps-centred)))
 	t.ends = [...]int{centred, centred + 1, descent, descent}
@@ -109,7 +108,7 @@ func (t *training) broadcast() phase.Fields {
 	if t.stage() == descentStage {
 		fields = append(fields, t.Relevance, t.Weights, t.shares)
 	}
-	return append(fields, t.classSums.broadcast()...)
+	return fields
 }
 
 // contribute writes a unit's part of the next sum, from its selected images. Goroutines may share a training for it.
@@ -121,7 +120,9 @@ func (t *training) contribute(dst []float32, images []uint32, touch func(from, t
 	case stage == effectStage:
 		t.contributeEffects(dst, images, touch, r)
 	case stage == meanStage:
-		t.classSums.contribute(dst, images, touch, r)
+		t.estimator().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
+			linalg.AddMultiplied(row(r.Data.Label(i)), t.emphasis, r.cached(i))
+		})
 	default:
 		t.estimator().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
 			features := r.exact(i)
@@ -145,8 +146,9 @@ func (t *training) update(sum []float32) {
 		e.Add(sum)
 		e.Reset(e.Radius * t.setGains(e.Mean(0, 1)))
 	case meanStage:
-		if t.classSums.add(sum); int(t.step)+1 == t.ends[meanStage] {
-			t.classSums.finish()
+		e.Add(sum)
+		if int(t.step)+1 == t.ends[meanStage] {
+			t.setMeans(t.Structure())
 			t.products.Radius = e.Radius
 		}
 	case effectStage:

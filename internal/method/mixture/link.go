@@ -44,7 +44,7 @@ func read(content []byte) (Source, error) {
 // FormatOf is that of the files which read decodes.
 func FormatOf(read func(content []byte) (Source, error)) *sampler.Format {
 	return &sampler.Format{
-		File: file,
+		File: File,
 		Open: func(g *sampler.Generator, recipe *results.Recipe, content []byte) (sampler.Link, error) {
 			s, err := read(content)
 			if err != nil || recipe.Mixture == nil {
@@ -89,7 +89,7 @@ func (l link) Target(c *sampler.Compiled, r *diffusion.Request, random *draws.Dr
 
 func (l link) Export(g *sampler.Generator) sampler.Export {
 	settings := map[string]any{"noise": l.noise, "refine_noise": g.Settings.RefineNoise, "end": g.Times.To, "shape": l.Shape[:]}
-	return sampler.Export{File: file, Module: module, RunSteps: true, Settings: settings}
+	return sampler.Export{File: File, Module: module, RunSteps: true, Settings: settings}
 }
 
 func (l link) Trace(_ *sampler.Compiled, requests []diffusion.Request) []safetensors.Tensor {

@@ -22,7 +22,10 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-const name, file = "mixture", "mixture.safetensors"
+const name = "mixture"
+
+// File is the name of the mixture in share/.
+const File = "mixture.safetensors"
 
 // Method registers the phase, and the file of both mixtures.
 var Method = phase.Method{New: newPhase, Format: FormatOf(read).With(latent.Holds, &latent.Format), Audit: audited, Attack: audit.Attack{Name: "block mixture", Design: audit.EveryStage}, Variants: []phase.Method{
@@ -88,8 +91,8 @@ func calibrate(r *phase.Run, epsilon, signal float64) (phase.Phase, error) {
 	p := &mixturePhase{spec: s, run: r, fraction: max(unitsRead(r, encoded)/float64(r.Spec.Nominal()), minRead/maxThinnedBatch)}
 	m, err := r.Subsampled(name, epsilon, len(s.schedule()), batch, func(float64) int { return s.dim() })
 	p.Info = phase.Info{
-		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower mixture.share", File: file,
-		Releases: file + " holds noised means, by component and by class, and noised covariances of the private images' " + s.subject() +
+		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower mixture.share", File: File,
+		Releases: File + " holds noised means, by component and by class, and noised covariances of the private images' " + s.subject() +
 			", and each component's noised share of each class; drawn images start from these",
 	}
 	if s.Findings {
@@ -104,7 +107,7 @@ func calibrate(r *phase.Run, epsilon, signal float64) (phase.Phase, error) {
 func (p *mixturePhase) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
 	f := newFit(p.spec, m)
 	f.coordinator = c
-	return &phase.Fit{Estimator: f, Broadcast: f.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
+	return &phase.Fit{Estimator: f, Broadcast: f.broadcast, Mechanism: m, File: File, Describe: func(recipe *results.Recipe, hash string) {
 		recipe.Mixture = &results.Starts{Hash: hash, Noise: p.run.Spec.Mixture.Noise}
 	}}, nil
 }

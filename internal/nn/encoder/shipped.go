@@ -5,8 +5,7 @@ import (
 	"sync"
 )
 
-// Teachers name their encoder by its hash, so these bytes never change. They are of
-// examples/pretrain-edges.yaml.
+// Teachers name their encoder by its hash, so these bytes never change.
 //
 //go:embed edges.safetensors
 var shippedFile []byte

@@ -106,7 +106,7 @@ func TestLearnerAdaptsTheClippingNorm(t *testing.T) {
 		"clip: 0.1, optimizer: sgd, beta1: 0, ema: 0, learning_rate: 1, final_learning_rate: 1, adaptive_clip: {quantile: 0.5, learning_rate: 0.4},")
 	admitted := l.mechanism
 	published := func() float64 {
-		norm, _, err := task.DecodeParameters(l.Parameters(), make([]float32, len(l.Weights)))
+		norm, err := task.DecodeParameters(l.Parameters(), make([]float32, len(l.Weights)))
 		if err != nil {
 			t.Fatal(err)
 		}

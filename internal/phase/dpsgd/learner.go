@@ -20,9 +20,7 @@ type Model struct {
 	Start  []float32 // the flat trainable vector
 	Encode func(weights []float32) ([]byte, error)
 	Save   func(out *phase.Output, weights []float32) error
-	// Conditions, unless nil, are the prototypes that go to the workers with the weights.
-	Conditions func() []byte
-	Group      Group
+	Group  Group
 }
 
 // Group is a part of the weights whose learning rate is a multiple of the others'.
@@ -151,11 +149,7 @@ func (l *Learner) step(rate float32) error {
 
 // Parameters implements coordinator.Learner.
 func (l *Learner) Parameters() []byte {
-	var conditions []byte
-	if l.model.Conditions != nil {
-		conditions = l.model.Conditions()
-	}
-	return task.EncodeParameters(l.mechanism.ClipNorm, conditions, l.Weights)
+	return task.EncodeParameters(l.mechanism.ClipNorm, l.Weights)
 }
 
 // Save implements phase.Learner.

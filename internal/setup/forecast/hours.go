@@ -13,9 +13,8 @@ import (
 
 // Workload is what a run computes, in images.
 type Workload struct {
-	Prototypes int `json:"prototypes"` // of all rounds
-	Finetune   int `json:"finetune"`   // units, of all steps
-	Sample     int `json:"sample"`     // the rows beside ours included
+	Finetune int `json:"finetune"` // units, of all steps
+	Sample   int `json:"sample"`   // the rows beside ours included
 	// Classifiers are by their networks, of all epochs and rows.
 	Classifiers map[string]int `json:"classifiers"`
 }
@@ -31,7 +30,6 @@ func WorkloadOf(r *runplan.Plan) Workload {
 		w.Sample = 0
 		return w
 	}
-	w.setPhases(r.Phases)
 	e := r.Spec.Evaluate
 	train := func(network string, images int) {
 		// In whole batches: one that is not full takes as long.
@@ -64,14 +62,11 @@ func WorkloadOf(r *runplan.Plan) Workload {
 // Hours is how long the stages take. Reading the images, the probe and writing
 // are not in it.
 type Hours struct {
-	Latents    float64 `json:"latents,omitempty"` // of all images: each machine computes them, unless it has kept them
-	Prototypes float64 `json:"prototypes"`
-	Teacher    float64 `json:"teacher,omitempty"` // its steps, and its labels
-	Distill    float64 `json:"distill,omitempty"` // the clusters' rounds, and the painting
-	Finetune   float64 `json:"finetune"`
-	Sample     float64 `json:"sample"`
-	Evaluate   float64 `json:"evaluate"` // the samples beside ours and the classifiers
-	Total      float64 `json:"total"`    // of phases without a field here, too
+	Latents  float64 `json:"latents,omitempty"` // of all images: each machine computes them, unless it has kept them
+	Finetune float64 `json:"finetune"`
+	Sample   float64 `json:"sample"`
+	Evaluate float64 `json:"evaluate"` // the samples beside ours and the classifiers
+	Total    float64 `json:"total"`    // of phases without a field here, too
 
 	phases   string  // the time of each, for people
 	steering float64 // the part of Sample that phases forecast
@@ -131,7 +126,6 @@ func hours(r *runplan.Plan, rates *Rates, on machines) *Hours {
 			h.Total, h.phases = h.Total+phases[name], h.phases+name+" "+FormatHours(phases[name])+", "
 		}
 	}
-	h.setPhases(phases)
 	perCore := func(perSecond float64, cores int) float64 {
 		return perHour(perSecond / float64(rates.Cores) * float64(cores))
 	}

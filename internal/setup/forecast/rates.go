@@ -21,11 +21,6 @@ type Rates struct {
 	// FinetuneThreads threads.
 	Finetune        float64 `json:"finetune"`
 	FinetuneThreads int     `json:"finetune_threads"`
-	Prototypes      float64 `json:"prototypes,omitempty"` // of one worker, which takes one thread
-	// Encoder and Teacher, a step on features that are known, are of one thread.
-	Encoder float64 `json:"encoder,omitempty"`
-	Teacher float64 `json:"teacher,omitempty"`
-	Distill float64 `json:"distill,omitempty"` // images that one thread paints
 	// Sample and Classifiers, by their networks, are on Cores threads: all cores, or
 	// as many as keep a GPU busy.
 	Sample      float64            `json:"sample"`
@@ -118,7 +113,7 @@ func Measure(ctx context.Context, r *runplan.Plan, about time.Duration) (*Rates,
 				rates.Classifiers[name] = work[name]
 			}
 		}
-		rates.setWork(work)
+		rates.work = work
 		return rates
 	}
 	rates := by(func(r rate) float64 { return r.perSecond })

@@ -14,21 +14,7 @@ const (
 	format    = "1"
 )
 
-// Encode returns the clusters as a safetensors file. Equal clusters give equal bytes.
-func (c *Clusters) Encode() ([]byte, error) {
-	var features, thumbnails, counts []float32
-	for b := range slices.Chunk(c.sums, c.block()) {
-		features, thumbnails, counts = append(features, b[:c.Dimensions]...), append(thumbnails, b[c.Dimensions:len(b)-1]...), append(counts, b[len(b)-1])
-	}
-	return safetensors.Encode([]safetensors.Tensor{
-		{Name: "features", Dims: []int{c.Classes, c.PerClass, c.Dimensions}, Data: features},
-		{Name: "thumbnails", Dims: []int{c.Classes, c.PerClass, c.Channels, thumbnailSide, thumbnailSide}, Data: thumbnails},
-		{Name: "counts", Dims: []int{c.Classes, c.PerClass}, Data: counts},
-		{Name: "noise", Dims: []int{1}, Data: []float32{c.noise}},
-	}, map[string]string{keyFormat: format})
-}
-
-// Parse reads what Encode returned.
+// Parse reads the clusters' file.
 func Parse(content []byte) (*Clusters, error) {
 	list, metadata, err := safetensors.Decode(content)
 	if err != nil {

@@ -57,11 +57,6 @@ type Motif struct {
 	Images    float64   // their released number
 }
 
-// Blank is a motif of nothing, to measure speed with.
-func (s Spec) Blank() Motif {
-	return Motif{Features: make([]float32, s.Dimensions), Thumbnail: make([]float32, s.thumbnail().Len())}
-}
-
 // Motifs are those of each class's clusters that stand clear of the noise, the largest first.
 func (c *Clusters) Motifs() [][]Motif {
 	means, excess := c.denoised()

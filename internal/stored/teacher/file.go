@@ -16,18 +16,7 @@ const (
 	format = "1"
 )
 
-// Encode returns the teacher as a safetensors file. Equal teachers give equal bytes.
-func (t *Teacher) Encode() ([]byte, error) {
-	rows := []int{t.Classes(), t.Dimensions() + 1}
-	return safetensors.Encode([]safetensors.Tensor{
-		{Name: "sums", Dims: rows, Data: slices.Concat(t.Sums...)},
-		{Name: "noise", Dims: []int{1}, Data: []float32{t.Noise}},
-		{Name: "center", Dims: []int{t.Dimensions()}, Data: t.Center},
-		{Name: "weights", Dims: rows, Data: slices.Concat(t.Weights...)},
-	}, map[string]string{keyFormat: format, keyEncoder: t.Encoder})
-}
-
-// Parse reads what Encode returned.
+// Parse reads a teacher's file.
 func Parse(content []byte) (*Teacher, error) {
 	tensors, metadata, err := safetensors.Decode(content)
 	if err != nil {

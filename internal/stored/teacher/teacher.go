@@ -1,9 +1,5 @@
-// Package teacher is a linear classifier of a public encoder's features that is learned from
-// noisy sums over private images: first the sums of each class, then clipped gradients. It
-// labels synthetic images, and chooses public ones. The package knows neither ε nor noise
-// generators, and all machines compute the same bits with it.
-//
-// Deprecated: use the guide, which `dploda init` configures (docs/other-methods.md).
+// Package teacher reads teacher.safetensors: a linear classifier of a public encoder's features. It gives the images
+// of a stored model their soft labels, and may choose public images that take their place.
 package teacher
 
 import (
@@ -32,11 +28,8 @@ const (
 )
 
 // clearOfNoise is by how many standard deviations a released value must exceed zero to be
-// believed, as for a prototype's count.
+// believed.
 const clearOfNoise = 4
-
-// LeastCount is the number of images above which a class stands clear of such noise.
-func LeastCount(noise float64) float64 { return clearOfNoise * noise / constant }
 
 // Classes is their number.
 func (t *Teacher) Classes() int { return len(t.Weights) }
@@ -48,7 +41,9 @@ func (t *Teacher) count(class int) float64 { return float64(t.Sums[class][t.Dime
 
 // Knows reports whether a class's released count stands clear of its noise. Of other classes
 // the teacher is not asked.
-func (t *Teacher) Knows(class int) bool { return t.count(class) > LeastCount(float64(t.Noise)) }
+func (t *Teacher) Knows(class int) bool {
+	return t.count(class) > clearOfNoise*float64(t.Noise)/constant
+}
 
 // input is what the weights multiply.
 func (t *Teacher) input(features []float32) []float32 {

@@ -1,7 +1,0 @@
-package compare
-
-import "testing"
-
-func TestTheRuleHoldsForSupersededMethods(t *testing.T) {
-	followTheRule(t, "full+prototypes+teacher", "loda+public-images")
-}

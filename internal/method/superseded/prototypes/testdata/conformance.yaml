@@ -1,1 +1,0 @@
-prototypes: {clusters: 2, rounds: 2, noise_multiplier: 2, size: 8}
