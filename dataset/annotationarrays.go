@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/dataset/internal/annotation"
-	"github.com/dploda/dploda/dataset/internal/codec"
-	"github.com/dploda/dploda/dataset/internal/datadir"
+	"github.com/dploda/dploda/internal/data/annotation"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/format/arrays"
 	"github.com/dploda/dploda/internal/regions"
 )
@@ -47,12 +47,12 @@ func (s Source) annotateArrays(o *Opened, l *labelled, split Split) error {
 // surveyArrayAnnotations looks for masks or boxes beside the images of KindNPZ.
 func (f *Found) surveyArrayAnnotations(l *labelled, known Known) error {
 	s, given := Source{Kind: f.Kind, Folder: f.Folder}, known.Annotations
-	a := &FoundAnnotations{Annotations: Annotations{Format: annotation.Arrays}, Unscored: f.TestImages > 0}
+	a := &FoundAnnotations{Spec: annotation.Spec{Format: annotation.Arrays}, Unscored: f.TestImages > 0}
 	var categories []string
 	for _, split := range []Split{Train, Test} {
 		err := s.withArrays(split, func(in arrayFolder, pair arrayPair) error {
 			at, boxes := regionArray(in, pair.images, given.Boxes || a.Boxes)
-			switch place := (AnnotationPlace{Images: pair.images, At: at}); {
+			switch place := (annotation.Place{Images: pair.images, At: at}); {
 			case at == "" || pair.images == "":
 			case split == Train:
 				a.Places, a.Boxes = append(a.Places, place), boxes
@@ -74,14 +74,14 @@ func (f *Found) surveyArrayAnnotations(l *labelled, known Known) error {
 		names[i] = fmt.Sprintf("image %d", i)
 	}
 	units := f.unitsOf(names, known.Units, census)
-	s.Annotations = &a.Annotations
+	s.Annotations = &a.Spec
 	err := s.eachMarks(Train, len(names), func(r *annotation.Reader, m annotation.Marks) error {
 		one := r.Sight(m, nil, l.grid())
 		one.Unit = units[len(census.Sightings)]
 		census.Sightings = append(census.Sightings, one)
 		return one.Err
 	})
-	a.ask(cmp.Or(err, a.complete(census, names, annotation.Numbered(&a.Annotations, categories), given)))
+	a.ask(cmp.Or(err, a.complete(census, names, annotation.Numbered(&a.Spec, categories), given)))
 	f.Annotations = a
 	return nil
 }

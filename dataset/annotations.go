@@ -7,18 +7,9 @@ import (
 	"math"
 	"slices"
 
-	"github.com/dploda/dploda/dataset/internal/annotation"
-	"github.com/dploda/dploda/dataset/internal/layout"
+	"github.com/dploda/dploda/internal/data/annotation"
+	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/regions"
-)
-
-type (
-	// Annotations say where masks or boxes lie and what their values mean, as data.annotations does.
-	Annotations = annotation.Spec
-	// AnnotationPlace is an entry of Annotations.Places.
-	AnnotationPlace = annotation.Place
-	// BoxColumns are Annotations.Columns.
-	BoxColumns = annotation.Columns
 )
 
 // AnnotationsOf returns the function that gives each image's masks or boxes, at the images' size; nil if there are none.
@@ -105,12 +96,12 @@ func (o *Opened) sharedAnnotation(units *Units) error {
 	if s == nil || s.Annotations == nil {
 		return nil
 	}
-	r, err := annotation.Open(*s.Annotations, s.layout(), s.Folder)
+	r, err := annotation.Open(*s.Annotations, s.Layout, s.Folder)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	dir, err := layout.Open(s.layout(), s.Folder)
+	dir, err := layout.Open(s.Layout, s.Folder)
 	if err != nil {
 		return err
 	}

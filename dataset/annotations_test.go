@@ -17,8 +17,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
-	"github.com/dploda/dploda/dataset/internal/testfiles"
+	"github.com/dploda/dploda/internal/data/annotation"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/survey"
+	"github.com/dploda/dploda/internal/data/testfiles"
 	"github.com/dploda/dploda/internal/regions"
 )
 
@@ -50,8 +53,8 @@ func bounds(pix []uint8, w int, in func(uint8) bool) (b image.Rectangle) {
 }
 
 func annotated(dir, format, at string, boxes bool, value string) Source {
-	return Source{Kind: KindFolder, Folder: dir, Layout: Layout{Split: Splits{Train: "images"}, Paths: "**"}, Annotations: &Annotations{
-		Format: format, Places: []AnnotationPlace{{Images: "images/**/NAME", At: at}}, Kinds: []string{"spot"}, Values: []string{value}, Boxes: boxes}}
+	return Source{Kind: KindFolder, Folder: dir, Layout: layout.Layout{Split: layout.Split{Train: "images"}, Paths: "**"}, Annotations: &annotation.Spec{
+		Format: format, Places: []annotation.Place{{Images: "images/**/NAME", At: at}}, Kinds: []string{"spot"}, Values: []string{value}, Boxes: boxes}}
 }
 
 // TestAnnotationsMoveWithTheirImages: a white rectangle stays under its mask, polygon and box,
@@ -169,7 +172,7 @@ func TestMasksOfVolumes(t *testing.T) {
 		files[fmt.Sprintf("labelsTr/c%d.nii.gz", n)] = nifti(5, n/2 == 0, label)
 	}
 	for _, plane := range []string{"axial", "coronal", "sagittal"} {
-		found, o := surveyAndOpen(t, tree(t, files), Known{Layout: Layout{Slices: Slices{Count: 3, Plane: plane}}})
+		found, o := surveyAndOpen(t, tree(t, files), Known{Layout: layout.Layout{Slices: codec.Slices{Count: 3, Plane: plane}}})
 		if !slices.Equal(found.Annotations.Kinds, []string{"liver", "tumour"}) || o.Len() != 12 {
 			t.Fatalf("%d images, %+v", o.Len(), found.Annotations)
 		}
@@ -180,7 +183,7 @@ func TestMasksOfVolumes(t *testing.T) {
 		}
 	}
 	files["labelsTr/c1.nii.gz"] = nifti(6, false, label)
-	if found, err := SurveyAs(tree(t, files), Known{Layout: Layout{Slices: Slices{Count: 3}}}); err != nil || !strings.Contains(fmt.Sprint(found.Problems()), "has 5 slices, and its mask labelsTr/c1.nii.gz has 6") {
+	if found, err := SurveyAs(tree(t, files), Known{Layout: layout.Layout{Slices: codec.Slices{Count: 3}}}); err != nil || !strings.Contains(fmt.Sprint(found.Problems()), "has 5 slices, and its mask labelsTr/c1.nii.gz has 6") {
 		t.Errorf("%v, %+v", err, found)
 	}
 }
@@ -194,7 +197,7 @@ func surveyAndOpen(t *testing.T, dir string, known Known) (*Found, *Opened) {
 	if found.Annotations == nil || found.Questions != nil || found.Annotations.Questions != nil {
 		t.Fatal(found.Problems())
 	}
-	o, err := Source{Kind: KindFolder, Folder: found.Folder, Layout: found.Layout, Classes: found.Classes, Attributes: found.Attributes, Annotations: &found.Annotations.Annotations}.Open(Train)
+	o, err := Source{Kind: KindFolder, Folder: found.Folder, Layout: found.Layout, Classes: found.Classes, Annotations: &found.Annotations.Spec}.Open(Train)
 	if err == nil {
 		err = o.sharedAnnotation(Grouped(unitsOfFiles(o)))
 	}
@@ -302,7 +305,7 @@ func TestAnnotationsAsPeopleHaveThem(t *testing.T) {
 	t.Parallel()
 	set := func() collection { return collection{t, map[string][]byte{}} }
 	zipped := func(c collection) []byte { return testfiles.Zip(t, zip.Store, c.files) }
-	flags := func(k KnownAnnotations) Known { return Known{Annotations: k} }
+	flags := func(k survey.Annotations) Known { return Known{Annotations: k} }
 	black := func(int) []byte { return testfiles.PNG(t, spot(32, 24, image.Rectangle{}, 0)) }
 	half := func(right int) func(int) []byte {
 		return func(n int) []byte {
@@ -322,8 +325,8 @@ func TestAnnotationsAsPeopleHaveThem(t *testing.T) {
 		"two zips":         {set().text("images.zip", string(zipped(set().images("#.png")))).text("masks.zip", string(zipped(set().images("#.png")))), Known{}, "12 0 [images] [region]"},
 		"ISIC":             {set().images("ISIC_Task1-2_Training_Input/I_#.jpg", "ISIC_Task1_Training_GroundTruth/I_#_segmentation.png", "ISIC_Task1-2_Test_Input/J_#.jpg", "ISIC_Task1_Test_GroundTruth/J_#_segmentation.png").text("ISIC_Task1-2_Training_Input/LICENSE.txt", "CC"), Known{}, "12 12 [images] [region]"},
 		"BUSI":             {set().images("%/% (@).png").each("%/% (@)_mask.png", half(4)).each("%/% (@)_mask_1.png", half(-4)), Known{}, "12 0 [cut hole] [region]"},
-		"kaggle_3m":        {set().images("TCGA_CS_494@/TCGA_#.png", "TCGA_CS_494@/TCGA_#_mask.png"), Known{Layout: Layout{Paths: "*/*"}}, "12 0 [images] [region]"},
-		"KiTS":             {set().images("case_#/imaging.png", "case_#/segmentation.png"), Known{Layout: Layout{Paths: "*/*"}}, "12 0 [images] [region]"},
+		"kaggle_3m":        {set().images("TCGA_CS_494@/TCGA_#.png", "TCGA_CS_494@/TCGA_#_mask.png"), Known{Layout: layout.Layout{Paths: "*/*"}}, "12 0 [images] [region]"},
+		"KiTS":             {set().images("case_#/imaging.png", "case_#/segmentation.png"), Known{Layout: layout.Layout{Paths: "*/*"}}, "12 0 [images] [region]"},
 		"flat masks":       {set().images("%/#.png", "masks/#.png"), Known{}, "12 0 [cut hole] [region]"},
 		"classes within":   {set().images("images/%/#.png", "masks/%/#.png"), Known{}, "12 0 [cut hole] [region]"},
 		"parts within":     {set().images("images/train/%/#.png", "masks/train/%/#.png", "images/test/%/t#.png", "masks/test/%/t#.png"), Known{}, "12 12 [cut hole] [region]"},
@@ -343,18 +346,18 @@ func TestAnnotationsAsPeopleHaveThem(t *testing.T) {
 		"COCO":             {set().images("train2017/#.jpg", "val2017/#.jpg").coco("annotations/instances_train2017.json", "$n$.jpg", `"segmentation": [[$x0$, $y0$, $x1$, $y0$, $x1$, $y1$, $x0$, $y1$]]`).coco("annotations/instances_val2017.json", "$n$.jpg", cocoBox), Known{}, "12 12 [images] [cat dog]"},
 		"Roboflow's COCO":  {set().images("train/#.jpg", "valid/#.jpg", "test/#.jpg").coco("train/_annotations.coco.json", "$n$.jpg", cocoBox).coco("valid/_annotations.coco.json", "$n$.jpg", cocoBox).coco("test/_annotations.coco.json", "$n$.jpg", cocoBox), Known{}, "12 12 [images] [cat dog]"},
 		"CVAT's COCO":      {set().images("images/default/#.jpg").coco("annotations/instances_default.json", "$n$.jpg", `"segmentation": {"size": [24, 32], "counts": [$runs$]}`), Known{}, "12 0 [images] [cat dog]"},
-		"boxes of RLE":     {set().images("images/#.jpg").coco("result.json", `..\\uploads\\$n$.jpg`, `"segmentation": {"size": [24, 32], "counts": [$runs$]}`), flags(KnownAnnotations{Boxes: true}), "12 0 [images] [cat dog]"},
+		"boxes of RLE":     {set().images("images/#.jpg").coco("result.json", `..\\uploads\\$n$.jpg`, `"segmentation": {"size": [24, 32], "counts": [$runs$]}`), flags(survey.Annotations{Boxes: true}), "12 0 [images] [cat dog]"},
 		"Ultralytics":      {set().images("images/train/#.jpg", "images/val/#.jpg").each("images/train/empty.png", black).texts("labels/train/#.txt", yoloBox).texts("labels/val/#.txt", yoloBox).text("data.yaml", "names:\n  0: cat\n  1: dog"), Known{}, "13 12 [images] [cat dog]"},
 		"Roboflow's YOLO":  {set().images("train/images/#.jpg", "valid/images/#.jpg").texts("train/labels/#.txt", "$id$ $l$ $t$ $r$ $t$ $r$ $b$ $l$ $b$").texts("valid/labels/#.txt", yoloBox).text("data.yaml", "nc: 2\nnames: ['cat', 'dog']").text("README.roboflow.txt", "x"), Known{}, "12 12 [images] [cat dog]"},
 		"CVAT's YOLO":      {set().images("obj_train_data/#.jpg").texts("obj_train_data/#.txt", yoloBox).text("obj.names", "cat\r\ndog\r\n").text("obj.data", "classes = 2").text("train.txt", joined("data/obj_train_data/$n$.jpg", "\n")), Known{}, "12 0 [images] [cat dog]"},
-		"joined kinds":     {set().images("images/#.jpg").texts("labels/#.txt", yoloBox).text("classes.txt", "cat\ndog"), flags(KnownAnnotations{Kinds: []string{"pet=cat,1"}}), "12 0 [images] [pet]"},
+		"joined kinds":     {set().images("images/#.jpg").texts("labels/#.txt", yoloBox).text("classes.txt", "cat\ndog"), flags(survey.Annotations{Kinds: []string{"pet=cat,1"}}), "12 0 [images] [pet]"},
 		"corners":          {set().images("images/#.jpg").text("boxes.csv", "filename,width,height,class,xmin,ymin,xmax,ymax\n"+joined("$n$.jpg,32,24,$kind$,$x0$,$y0$,$x1$,$y1$", "\n")), Known{}, "12 0 [images] [cat dog]"},
 		"wheat":            {set().images("train/#.jpg", "test/t#.jpg").text("train.csv", "image_id,width,height,bbox,source\n"+joined(`$n$,32,24,"[$x0$, $y0$, 8, 8]",usask`, "\n")), Known{}, "12 0 [images] [region]"},
 		"fractions":        {set().images("images/#.jpg").each("images/none.png", black).text("b.csv", "image;label;cx;cy;w;h\nnone.png;No finding;;;;\n"+joined("$n$.jpg;$kind$;$cx$;$cy$;$w$;$h$", "\n")), Known{}, "13 0 [images] [cat dog]"},
-		"named columns":    {set().images("images/#.jpg").text("b.csv", "Bild,Art,a,b,c,d\n"+joined("$n$.jpg,$kind$,$x0$,$y0$,8,8", "\n")), flags(KnownAnnotations{Columns: []string{"image=Bild", "kind=Art", "x=a", "y=b", "width=c", "height=d"}}), "12 0 [images] [cat dog]"},
-		"a named folder":   {set().images("photos/#.png", "drawn/#.png"), flags(KnownAnnotations{Places: []string{"drawn"}, Kinds: []string{"polyp"}}), "12 0 [images] [polyp]"},
-		"a typed path":     {set().images("set/photos/#.png", "set/drawn/#.png"), flags(KnownAnnotations{Places: []string{"./set/drawn/"}}), "12 0 [images] [region]"},
-		"named patterns":   {set().images("images/#_training.png", "manual/#_manual1.png"), flags(KnownAnnotations{Places: []string{"images/NAME_*=manual/NAME_manual1"}}), "12 0 [images] [region]"},
+		"named columns":    {set().images("images/#.jpg").text("b.csv", "Bild,Art,a,b,c,d\n"+joined("$n$.jpg,$kind$,$x0$,$y0$,8,8", "\n")), flags(survey.Annotations{Columns: []string{"image=Bild", "kind=Art", "x=a", "y=b", "width=c", "height=d"}}), "12 0 [images] [cat dog]"},
+		"a named folder":   {set().images("photos/#.png", "drawn/#.png"), flags(survey.Annotations{Places: []string{"drawn"}, Kinds: []string{"polyp"}}), "12 0 [images] [polyp]"},
+		"a typed path":     {set().images("set/photos/#.png", "set/drawn/#.png"), flags(survey.Annotations{Places: []string{"./set/drawn/"}}), "12 0 [images] [region]"},
+		"named patterns":   {set().images("images/#_training.png", "manual/#_manual1.png"), flags(survey.Annotations{Places: []string{"images/NAME_*=manual/NAME_manual1"}}), "12 0 [images] [region]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			found, o := surveyAndOpen(t, tree(t, c.files), c.known)

@@ -9,36 +9,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/dataset/internal/annotation"
-	"github.com/dploda/dploda/dataset/internal/codec"
-	"github.com/dploda/dploda/dataset/internal/datadir"
-	"github.com/dploda/dploda/dataset/internal/layout"
-	"github.com/dploda/dploda/dataset/internal/survey"
+	"github.com/dploda/dploda/internal/data/annotation"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/datadir"
+	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/survey"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
-
-// KnownAnnotations are what the owner says of masks or boxes before they are surveyed.
-type KnownAnnotations struct {
-	// Places are folders, files, names with * for anything, or IMAGES=AT as in Annotations.Places.
-	// Kinds are NAME or NAME=VALUES, and Columns ROLE=COLUMN.
-	Places, Kinds, Columns []string
-	Missing                string
-	// Boxes and Unturned are as in Annotations. With None, no annotation is read.
-	Boxes, Unturned, None bool
-	// Outlines and Upright declare that Boxes and Unturned are false.
-	Outlines, Upright bool
-}
-
-// Asked reports that the owner counts on annotations.
-func (k KnownAnnotations) Asked() bool { return survey.Annotations(k).Asked() }
-
-// UnnamedKind is what a survey calls the only kind of region, where no file names it.
-const UnnamedKind = annotation.Unnamed
 
 // FoundAnnotations are a folder's masks or boxes. What is wrong with them is kept apart from Found,
 // since a run may do without them.
 type FoundAnnotations struct {
-	Annotations
+	annotation.Spec
 	// Counts are the images that have each kind, and Empty those that have none.
 	Counts []int `json:"counts"`
 	Empty  int   `json:"empty"`
@@ -63,7 +45,7 @@ type surveyedFile struct {
 }
 
 // setAside reports that the owner does without annotations, and remarks on it.
-func (f *Found) setAside(a *FoundAnnotations, given KnownAnnotations) bool {
+func (f *Found) setAside(a *FoundAnnotations, given survey.Annotations) bool {
 	if given.None {
 		f.Remarks = append(f.Remarks, a.Line()+" are set aside, as --annotations none says: "+survey.ComeWithout)
 	}
@@ -72,14 +54,14 @@ func (f *Found) setAside(a *FoundAnnotations, given KnownAnnotations) bool {
 
 // surveyAnnotations completes the proposal's annotations.
 func (f *Found) surveyAnnotations(p *survey.Proposal, known Known, root string, files []surveyedFile) error {
-	a, given := &FoundAnnotations{Annotations: *p.Annotations}, known.Annotations
+	a, given := &FoundAnnotations{Spec: *p.Annotations}, known.Annotations
 	if f.setAside(a, given) {
 		return nil
 	}
 	if a.Format == annotation.YOLO || a.Format == annotation.Table { // these leave out the images that show nothing
 		a.Missing = annotation.Empty
 	}
-	r, err := annotation.Open(a.Annotations, p.Layout, f.Folder)
+	r, err := annotation.Open(a.Spec, p.Layout, f.Folder)
 	if err != nil {
 		return err
 	}
@@ -105,8 +87,8 @@ func (f *Found) surveyAnnotations(p *survey.Proposal, known Known, root string, 
 	if !census.Rotated() && !slices.ContainsFunc(given.Columns, func(pair string) bool { return strings.HasPrefix(pair, "rotation=") }) {
 		a.Columns.Rotation = ""
 	}
-	if census.Conventions(&a.Annotations, valueNames, given.declared()) {
-		r = r.Anew(a.Annotations)
+	if census.Conventions(&a.Spec, valueNames, given.Declared()) {
+		r = r.Anew(a.Spec)
 		sight()
 	}
 	if wrong := census.MostlyWrong(); wrong != nil && !given.Asked() && known.Table.Label != "" && a.Places[0].At == f.Table.File { // the owner is after its labels
@@ -135,12 +117,8 @@ func (f *Found) surveyAnnotations(p *survey.Proposal, known Known, root string, 
 	return nil
 }
 
-func (k KnownAnnotations) declared() annotation.Declared {
-	return annotation.Declared{Kinds: k.Kinds, Columns: k.Columns, Outlines: k.Outlines, Upright: k.Upright}
-}
-
 // namesOfValues are those that a file gives. What is wrong with them counts unless the owner gives all values.
-func (a *FoundAnnotations) namesOfValues(r *annotation.Reader, p *survey.Proposal, given KnownAnnotations, folder string) (annotation.Names, error) {
+func (a *FoundAnnotations) namesOfValues(r *annotation.Reader, p *survey.Proposal, given survey.Annotations, folder string) (annotation.Names, error) {
 	names, err := r.Names(p.NameFiles)
 	if names.Values == nil && strings.Contains(folder, "VOC20") {
 		names.Values = annotation.VOCNames()
@@ -165,8 +143,8 @@ func (a *FoundAnnotations) ask(err error) {
 }
 
 // complete guesses the categories and what else is open, from the sightings of the images with some names.
-func (a *FoundAnnotations) complete(census *annotation.Census, names []string, valueNames annotation.Names, given KnownAnnotations) error {
-	if err := census.Implausible(a.Annotations, given.declared()); err != nil {
+func (a *FoundAnnotations) complete(census *annotation.Census, names []string, valueNames annotation.Names, given survey.Annotations) error {
+	if err := census.Implausible(a.Spec, given.Declared()); err != nil {
 		return err
 	}
 	var usable []string
@@ -184,10 +162,10 @@ func (a *FoundAnnotations) complete(census *annotation.Census, names []string, v
 		return fmt.Errorf("most images are like %s, which %s", a.Unusable[0].File, a.Unusable[0].Reason)
 	}
 	census.Sightings = slices.DeleteFunc(census.Sightings, func(s annotation.Sighting) bool { return s.Err != nil })
-	if err := census.Complete(&a.Annotations, valueNames, given.declared()); err != nil {
+	if err := census.Complete(&a.Spec, valueNames, given.Declared()); err != nil {
 		return err
 	}
-	bits, omitted := census.KindsOf(a.Annotations)
+	bits, omitted := census.KindsOf(a.Spec)
 	a.Counts, a.kinds, a.Undecided = make([]int, len(a.Kinds)), map[string]uint16{}, census.Undecided
 	for i, has := range bits {
 		if a.kinds[usable[i]] = has; has == 0 {
@@ -196,7 +174,7 @@ func (a *FoundAnnotations) complete(census *annotation.Census, names []string, v
 		countBits(a.Counts, has)
 	}
 	a.Remarks = slices.Concat(a.Remarks, census.Doubts(), survey.AlikeKinds(a.Kinds))
-	if slices.ContainsFunc(a.Kinds, func(kind string) bool { return strings.HasPrefix(kind, UnnamedKind+"_") }) && given.Kinds == nil {
+	if slices.ContainsFunc(a.Kinds, func(kind string) bool { return strings.HasPrefix(kind, annotation.Unnamed+"_") }) && given.Kinds == nil {
 		a.Remarks = append(a.Remarks, "no file names the categories of these masks or boxes, so they are called after their values: --kind NAME=VALUES names or joins them")
 	}
 	if omitted != nil {
@@ -226,7 +204,7 @@ func (a *FoundAnnotations) countPlaces(r *annotation.Reader, root string, names 
 
 // accountFor names the files, records and objects that no image takes. It asks where images that seem to
 // show no region may be theirs.
-func (a *FoundAnnotations) accountFor(r *annotation.Reader, p *survey.Proposal, given KnownAnnotations, missing int) {
+func (a *FoundAnnotations) accountFor(r *annotation.Reader, p *survey.Proposal, given survey.Annotations, missing int) {
 	tell := func(text string, bare int) {
 		if bare > 0 && given.Missing == "" {
 			a.Questions = append(a.Questions, fmt.Sprintf("%s, and %s would show no region: correct that or, if it is right, say --unannotated empty", text, terminal.Count(bare, "image")))

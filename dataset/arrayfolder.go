@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/dploda/dploda/dataset/internal/archive"
-	"github.com/dploda/dploda/dataset/internal/datadir"
+	"github.com/dploda/dploda/internal/data/archive"
+	"github.com/dploda/dploda/internal/data/datadir"
 )
 
 // arrayFolder is a collection whose files hold many images each.

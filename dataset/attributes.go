@@ -4,24 +4,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/dploda/dploda/dataset/internal/layout"
-	"github.com/dploda/dploda/dataset/internal/survey"
 	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/survey"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
-
-// LabelColumn declares a column of labels beside the class, as an entry of data.attributes does.
-type LabelColumn = attributes.Column
-
-// Labels are what the owner says of a table's labels before it is surveyed.
-type Labels struct {
-	// Columns are their names, with * for anything. The first is the class, if it gives every image one value.
-	Columns []string
-	// Declared is what need not be guessed of some. An entry without a name is for all.
-	Declared attributes.Columns
-	// Skipped are the columns that a * does not stand for, with * for anything.
-	Skipped []string
-}
 
 // AttributesOf returns the function that gives each image's labels beside its class; nil if there are none.
 func AttributesOf(d Dataset) func(image int) attributes.Row {
@@ -51,7 +38,7 @@ func labelsOf(d Dataset, image int) []uint64 {
 
 // Lines say in words how the folder and its labels are read.
 func (f *Found) Lines() []string {
-	lines := Source{Layout: f.Layout, Attributes: f.Attributes}.layout().Lines()
+	lines := f.Layout.Lines()
 	if f.Annotations != nil {
 		lines = append(lines, f.Annotations.Line())
 	}

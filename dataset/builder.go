@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
-	"github.com/dploda/dploda/dataset/internal/spool"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/spool"
 )
 
 // maxSide bounds an image after its transform: photographs that nobody scaled

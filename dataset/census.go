@@ -3,7 +3,7 @@ package dataset
 import (
 	"cmp"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
+	"github.com/dploda/dploda/internal/data/codec"
 )
 
 // Census counts the files, or images of an array, that speak against training on a data set as it is.

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"strings"
 
-	"github.com/dploda/dploda/dataset/internal/spool"
+	"github.com/dploda/dploda/internal/data/spool"
 )
 
 // CIFAR's images (Krizhevsky, "Learning Multiple Layers of Features from Tiny

@@ -6,8 +6,8 @@ package dataset
 import (
 	"fmt"
 
-	"github.com/dploda/dploda/dataset/internal/layout"
-	"github.com/dploda/dploda/dataset/internal/spool"
+	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/spool"
 )
 
 // Dataset is a sequence of images of one shape, each with a class.

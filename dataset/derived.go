@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dploda/dploda/dataset/internal/cache"
+	"github.com/dploda/dploda/internal/data/cache"
 )
 
 // Derivation makes a vector of an image, such as its latent: a function of its pixels alone.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
-	"github.com/dploda/dploda/dataset/internal/datadir"
-	"github.com/dploda/dploda/dataset/internal/layout"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/datadir"
+	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 

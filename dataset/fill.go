@@ -1,6 +1,6 @@
 package dataset
 
-import "github.com/dploda/dploda/dataset/internal/codec"
+import "github.com/dploda/dploda/internal/data/codec"
 
 // Kept is the size of the central part of an image that Resize scales: all of it, unless Fill is set.
 func (t Transform) Kept(height, width int) (h, w int) {

@@ -5,8 +5,8 @@ import (
 	"image"
 	"testing"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
-	"github.com/dploda/dploda/dataset/internal/testfiles"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/testfiles"
 )
 
 func TestFillKeepsTheCentre(t *testing.T) {

@@ -1,6 +1,6 @@
 package dataset
 
-import "github.com/dploda/dploda/dataset/internal/spool"
+import "github.com/dploda/dploda/internal/data/spool"
 
 // Footprint estimates the peak memory of a process, without its network, that holds so many images
 // of a kind, each of imageBytes after its transform. The constants are fitted to the measurements

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
+	"github.com/dploda/dploda/internal/data/codec"
 )
 
 //go:embed testdata/pictures.tsv

@@ -16,11 +16,12 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
-	"github.com/dploda/dploda/dataset/internal/annotation"
-	"github.com/dploda/dploda/dataset/internal/codec"
-	"github.com/dploda/dploda/dataset/internal/testfiles"
-	"github.com/dploda/dploda/dataset/internal/testfiles/workbook"
 	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/data/annotation"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/testfiles"
+	"github.com/dploda/dploda/internal/data/testfiles/workbook"
 )
 
 // generators are those of TestOneUnitChangesNoOther, by the names of registeredReaders.
@@ -96,11 +97,11 @@ func imagesOf(t *testing.T, all []example) (map[string][]byte, Source) {
 			files["a/"+s.path] = content
 		}
 	}
-	return files, Source{Layout: Layout{Split: Splits{Train: "."}, Paths: "CLASS/**", Ignore: []string{"notes"}}}
+	return files, Source{Layout: layout.Layout{Split: layout.Split{Train: "."}, Paths: "CLASS/**", Ignore: []string{"notes"}}}
 }
 
-func spots(format, value string, variant int, places ...AnnotationPlace) *Annotations {
-	return &Annotations{Format: format, Places: places, Kinds: []string{"spot"}, Values: []string{value}, Missing: annotation.Empty,
+func spots(format, value string, variant int, places ...annotation.Place) *annotation.Spec {
+	return &annotation.Spec{Format: format, Places: places, Kinds: []string{"spot"}, Values: []string{value}, Missing: annotation.Empty,
 		Boxes: format == "voc" || format == "table", ByName: annotation.Shared(format) && variant%3 == 2}
 }
 
@@ -116,7 +117,7 @@ func ownFiles(format, ending, value string, content func(*testing.T, example) []
 				files[file] = s.spoilt(content(t, s))
 			}
 		}
-		source.Annotations = spots(format, value, variant, AnnotationPlace{Images: "a/**/NAME", At: at})
+		source.Annotations = spots(format, value, variant, annotation.Place{Images: "a/**/NAME", At: at})
 		return files, source, Grouping{}
 	}}
 }
@@ -133,7 +134,7 @@ var cocoSpoilers = []struct{ old, new string }{
 // writeCOCO has one file, or two: for the same images, or of which the first is for one folder.
 func writeCOCO(t *testing.T, all []example, variant int) (map[string][]byte, Source, Grouping) {
 	files, source := imagesOf(t, all)
-	var places []AnnotationPlace
+	var places []annotation.Place
 	apart := variant%4 == 3
 	for part, parts := 0, 1+variant%2; part < parts; part++ {
 		lists := [3][]string{2: {`{"id": 1, "name": "spot"}`}}
@@ -156,7 +157,7 @@ func writeCOCO(t *testing.T, all []example, variant int) (map[string][]byte, Sou
 		}
 		name := fmt.Sprintf("%d.json", part)
 		files[name] = fmt.Appendf(nil, `{"images": [%s], "annotations": [%s], "categories": [%s]}`, strings.Join(lists[0], ","), strings.Join(lists[1], ","), strings.Join(lists[2], ","))
-		places = append(places, AnnotationPlace{Images: map[bool]string{false: "**", true: "a/p0/**"}[apart && part == 0], At: name})
+		places = append(places, annotation.Place{Images: map[bool]string{false: "**", true: "a/p0/**"}[apart && part == 0], At: name})
 	}
 	source.Annotations = spots("coco", "spot", variant, places...)
 	return files, source, Grouping{}
@@ -249,8 +250,8 @@ func writeBoxTable(t *testing.T, all []example, variant int) (map[string][]byte,
 	}
 	ending, content := tableWriters[[]string{"csv", "csv", "json", "csv", "jsonl", "parquet"}[variant%6]](t, rows)
 	files["notes/boxes"+ending] = content
-	source.Annotations = spots("table", "spot", variant, AnnotationPlace{Images: "**", At: "notes/boxes" + ending})
-	source.Annotations.Columns = BoxColumns{Image: "image", Kind: "kind", Box: []string{"l", "t", "r", "b"}, Form: annotation.Corners}
+	source.Annotations = spots("table", "spot", variant, annotation.Place{Images: "**", At: "notes/boxes" + ending})
+	source.Annotations.Columns = annotation.Columns{Image: "image", Kind: "kind", Box: []string{"l", "t", "r", "b"}, Form: annotation.Corners}
 	return files, source, Grouping{}
 }
 
@@ -265,7 +266,7 @@ func writeLabels(format string) func(*testing.T, []example, int) (map[string][]b
 			}
 		}
 		y, grouping := &source.Layout, Grouping{Column: "unit"}
-		y.Paths, y.Ignore, y.Table = "", nil, Table{Image: "image_id", Label: "label", Match: "name", Version: 2}
+		y.Paths, y.Ignore, y.Table = "", nil, layout.Table{Image: "image_id", Label: "label", Match: "name", Version: 2}
 		switch {
 		case format == "list":
 			for i, s := range all {
@@ -273,7 +274,7 @@ func writeLabels(format string) func(*testing.T, []example, int) (map[string][]b
 			}
 			rows, y.Table.Image, y.Table.Label, y.Table.NoHeader, y.Table.Separator, grouping = rows[:1+len(all)], "1", "2", true, " ", Grouping{}
 		case variant%3 == 1:
-			source.Attributes = attributes.Columns{{Name: "item", Kind: attributes.Items, Separator: "|", Values: []string{"x", "y"}}}
+			source.Layout.Attributes = attributes.Columns{{Name: "item", Kind: attributes.Items, Separator: "|", Values: []string{"x", "y"}}}
 		case variant%3 == 2:
 			for i, s := range all {
 				more, rows[i+1][4] = append(more, []string{s.unit, "f", "none", s.note()}), "ok"
@@ -282,8 +283,8 @@ func writeLabels(format string) func(*testing.T, []example, int) (map[string][]b
 				more[0][0] = "image_id"
 			}
 			ending, content := tableWriters[format](t, more)
-			files["more"+ending], y.Join = content, []Join{{File: "more" + ending, Key: more[0][:1], To: []string{"unit"}}}
-			source.Attributes = attributes.Columns{{Name: "sex", Kind: attributes.Category, Values: []string{"f", "m"}}}
+			files["more"+ending], y.Join = content, []layout.Join{{File: "more" + ending, Key: more[0][:1], To: []string{"unit"}}}
+			source.Layout.Attributes = attributes.Columns{{Name: "sex", Kind: attributes.Category, Values: []string{"f", "m"}}}
 		}
 		ending, content := tableWriters[format](t, rows)
 		if y.Table.File, files["t"+ending] = "t"+ending, content; grouping.Column != "" {
@@ -299,14 +300,14 @@ func packed(ending string, pack func(testing.TB, map[string][]byte) []byte) gene
 	return generator{3, func(t *testing.T, all []example, variant int) (map[string][]byte, Source, Grouping) {
 		members, files := map[string]map[string][]byte{}, map[string][]byte{}
 		_, source := imagesOf(t, nil)
-		y, place := &source.Layout, AnnotationPlace{Images: "a/**/NAME", At: "notes/NAME"}
+		y, place := &source.Layout, annotation.Place{Images: "a/**/NAME", At: "notes/NAME"}
 		switch y.Archives = []string{"merge", "folders", "", ""}[variant%4]; variant % 4 {
 		case 1:
-			y.Paths, place = "*/CLASS/**", AnnotationPlace{Images: "*/a/**/NAME", At: "*/notes/NAME"}
+			y.Paths, place = "*/CLASS/**", annotation.Place{Images: "*/a/**/NAME", At: "*/notes/NAME"}
 		case 2:
 			y.Paths = "**/CLASS/*/*"
 		case 3:
-			y.Paths, y.Ignore, place = "**/CLASS/*/*", []string{"*.txt", "*.jsonl"}, AnnotationPlace{Images: "**/NAME", At: "**/NAME"}
+			y.Paths, y.Ignore, place = "**/CLASS/*/*", []string{"*.txt", "*.jsonl"}, annotation.Place{Images: "**/NAME", At: "**/NAME"}
 		}
 		for _, s := range all {
 			name, root, note := strings.Replace(s.unit, "late", "z", 1), "", "notes/"+path.Base(s.path)
@@ -358,10 +359,10 @@ func writeShard(t *testing.T, all []example, variant int) (map[string][]byte, So
 		}
 		rows = append(rows, r)
 	}
-	source := Source{Layout: Layout{Archives: "folders", Split: Splits{Train: "."}, Table: Table{File: "samples.jsonl", Image: "image", Label: "label", Match: MatchExact}}}
-	if source.Annotations = spots("masks", "1", 0, AnnotationPlace{Images: "**/NAME", At: "**/.mask/NAME"}); variant%2 == 1 {
-		source.Annotations = spots("table", "", 0, AnnotationPlace{Images: "**", At: "samples.jsonl"})
-		source.Annotations.Columns = BoxColumns{Image: "image", Box: []string{annotation.ObjectBoxes}, Form: annotation.Size}
+	source := Source{Layout: layout.Layout{Archives: "folders", Split: layout.Split{Train: "."}, Table: layout.Table{File: "samples.jsonl", Image: "image", Label: "label", Match: layout.Exact}}}
+	if source.Annotations = spots("masks", "1", 0, annotation.Place{Images: "**/NAME", At: "**/.mask/NAME"}); variant%2 == 1 {
+		source.Annotations = spots("table", "", 0, annotation.Place{Images: "**", At: "samples.jsonl"})
+		source.Annotations.Columns = annotation.Columns{Image: "image", Box: []string{annotation.ObjectBoxes}, Form: annotation.Size}
 	}
 	return map[string][]byte{"train.parquet": parquetOf(t, rows)}, source, Grouping{}
 }
@@ -379,7 +380,7 @@ func writeNPZ(t *testing.T, all []example, variant int) (map[string][]byte, Sour
 	array := func(kind, shape string, data []byte) []byte {
 		return npyFile(npyDictOf(kind, fmt.Sprint(len(all), ",", shape)), data...)
 	}
-	source := Source{Kind: KindNPZ, Annotations: spots("npz", []string{"1", "0"}[variant%2], 0, AnnotationPlace{Images: "images", At: []string{"masks", "boxes"}[variant%2]})}
+	source := Source{Kind: KindNPZ, Annotations: spots("npz", []string{"1", "0"}[variant%2], 0, annotation.Place{Images: "images", At: []string{"masks", "boxes"}[variant%2]})}
 	source.Annotations.Boxes = variant%2 == 1
 	return map[string][]byte{"train.npz": npzOf(t, map[string][]byte{
 		"images": array("<f4", "32, 32", pixels), "labels": array("|u1", "", labels), "masks": array("|u1", "32, 32", masks),
@@ -412,7 +413,7 @@ func imageFiles(regular, stray [][]byte) generator {
 			from := map[bool][][]byte{false: regular, true: stray}[s.stray]
 			files[fmt.Sprintf("%s/%d-%d.png", s.class(), s.n%4, s.n)] = s.spoilt(from[(8*variant+s.n)%len(from)])
 		}
-		return files, Source{Layout: Layout{Split: Splits{Train: "."}, Slices: Slices{Count: map[bool]int{true: 2}[bytes.HasPrefix(regular[0], []byte("\x1f\x8b"))]}},
+		return files, Source{Layout: layout.Layout{Split: layout.Split{Train: "."}, Slices: codec.Slices{Count: map[bool]int{true: 2}[bytes.HasPrefix(regular[0], []byte("\x1f\x8b"))]}},
 			Transform: Transform{Window: Window{Own: WindowMinMax}, Background: Black, Channels: RGB, Resize: [2]int{5, 7}}}, Grouping{}
 	}}
 }

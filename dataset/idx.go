@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/dploda/dploda/dataset/internal/spool"
+	"github.com/dploda/dploda/internal/data/spool"
 	"github.com/dploda/dploda/internal/format/arrays"
 )
 

@@ -16,7 +16,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/dploda/dploda/dataset/internal/datadir"
+	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/format/arrays"
 )
 

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/dploda/dploda/dataset/internal/annotation"
-	"github.com/dploda/dploda/dataset/internal/cache"
-	"github.com/dploda/dploda/dataset/internal/codec"
-	"github.com/dploda/dploda/dataset/internal/datadir"
-	"github.com/dploda/dploda/dataset/internal/layout"
+	"github.com/dploda/dploda/internal/data/annotation"
+	"github.com/dploda/dploda/internal/data/cache"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/datadir"
+	"github.com/dploda/dploda/internal/data/layout"
 )
 
 // Kept is the cache: a folder in which Open stores what it has made of image files, so that those
@@ -53,7 +53,7 @@ func eachImage[T any](l *layout.Listing, progress func(done, of int), read func(
 
 // readThrough returns what is cached of a file's images or else what is computed of them, with the
 // file's ID, from which sliceID derives those under which they may be cached.
-func readThrough[T any](key cacheKey, l *layout.Listing, f datadir.File, s Slices, cached func(cache.ID) (T, bool), compute func(codec.Image) (T, error)) (all []T, id cache.ID, err error) {
+func readThrough[T any](key cacheKey, l *layout.Listing, f datadir.File, s codec.Slices, cached func(cache.ID) (T, bool), compute func(codec.Image) (T, error)) (all []T, id cache.ID, err error) {
 	file, err := l.OpenFile(f)
 	if err != nil {
 		return nil, id, err
@@ -82,7 +82,7 @@ func readThrough[T any](key cacheKey, l *layout.Listing, f datadir.File, s Slice
 		}
 		all = append(all, v)
 	}
-	if all, err = codec.UseSlices(in, codec.Slices(s), compute); identify() != id { // it changed meanwhile
+	if all, err = codec.UseSlices(in, s, compute); identify() != id { // it changed meanwhile
 		id = cache.ID{}
 	}
 	return all, id, err

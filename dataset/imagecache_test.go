@@ -18,11 +18,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/dploda/dploda/dataset/internal/cache"
-	"github.com/dploda/dploda/dataset/internal/codec"
-	"github.com/dploda/dploda/dataset/internal/datadir"
-	"github.com/dploda/dploda/dataset/internal/layout"
-	"github.com/dploda/dploda/dataset/internal/testfiles"
+	"github.com/dploda/dploda/internal/data/cache"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/datadir"
+	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/testfiles"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
@@ -151,7 +151,7 @@ func TestKeptOfArchives(t *testing.T) {
 		return map[string][]byte{"v/1.png": greyPNG(t, 4, 6, 10), "v/v/v/1.png": greyPNG(t, 4, 6, second)}
 	}
 	dir := tree(t, map[string][]byte{"v.zip": testfiles.Zip(t, zip.Store, files(20))})
-	s := Source{Kind: KindFolder, Folder: dir, Classes: []string{"all"}, Layout: Layout{Paths: "**"}, Kept: keptIn(t.TempDir(), []byte("a secret of this site"))}
+	s := Source{Kind: KindFolder, Folder: dir, Classes: []string{"all"}, Layout: layout.Layout{Paths: "**"}, Kept: keptIn(t.TempDir(), []byte("a secret of this site"))}
 	check := func(what string, decoded int, want string) {
 		t.Helper()
 		o, anew := opened(t, s)
@@ -350,7 +350,7 @@ func TestKeptSurvey(t *testing.T) {
 		}
 		defer l.Close()
 		for _, f := range l.Images {
-			if v := known.Kept.openSummaries(l); v.before[v.summarize(l, f, Slices{})[0].id] == (summary{}) {
+			if v := known.Kept.openSummaries(l); v.before[v.summarize(l, f, codec.Slices{})[0].id] == (summary{}) {
 				n++
 			}
 		}

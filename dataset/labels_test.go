@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/dploda/dploda/dataset/internal/layout"
+	"github.com/dploda/dploda/internal/data/layout"
 )
 
 // TestSurveyMentionsTheTable beside class folders, also on a disk, where folders can be closed.
@@ -28,7 +28,7 @@ func TestTableOfAnOpenedFolder(t *testing.T) {
 		"train/2.png": greyPNG(t, 8, 8, 2), "train/1.png": greyPNG(t, 8, 8, 1), "train/x.png": greyPNG(t, 8, 8, 9), "test/3.png": greyPNG(t, 8, 8, 3),
 		"labels.tsv": []byte("file\tkind\nx.png\tsecret\n2.png\tcat\n1.png\tdog\n3.png\tcat\n"),
 	})
-	s := Source{Kind: KindFolder, Folder: dir, Classes: []string{"dog", "cat"}, LeaveOut: true, Layout: Layout{Table: Table{File: "labels.tsv", Image: "file", Label: "kind"}}}
+	s := Source{Kind: KindFolder, Folder: dir, Classes: []string{"dog", "cat"}, LeaveOut: true, Layout: layout.Layout{Table: layout.Table{File: "labels.tsv", Image: "file", Label: "kind"}}}
 	for split, want := range map[Split][]string{Train: {"train/1.png dog 1", "train/2.png cat 2"}, Test: {"test/3.png cat 3"}} {
 		o, err := s.Open(split)
 		if err != nil {
@@ -69,7 +69,7 @@ func TestNoImageIsLeftOutForAnother(t *testing.T) {
 			files[file] = image
 		}
 		dir := tree(t, files)
-		o, err := Source{Kind: KindFolder, Folder: dir, Classes: ab, LeaveOut: true, Layout: Layout{Table: Table{File: "t.csv", Image: "image", Label: "label"}}}.Open(Train)
+		o, err := Source{Kind: KindFolder, Folder: dir, Classes: ab, LeaveOut: true, Layout: layout.Layout{Table: layout.Table{File: "t.csv", Image: "image", Label: "label"}}}.Open(Train)
 		switch {
 		case c.want == "" && (err != nil || o.Len() != 2 || len(o.LeftOut) != 1):
 			t.Errorf("%s: %v", name, err)
@@ -103,9 +103,9 @@ func TestAnsweredQuestions(t *testing.T) {
 		"labels.csv": []byte("image,edema,nodule,grade,severity\n0,1,1,a,x\n1,0,1,a,y\n2,1,0,b,x\n3,0,0,b,y\n"),
 	})
 	for _, known := range []Known{
-		{Layout: Layout{Table: Table{Label: "grade"}}},
-		{Layout: Layout{Table: Table{File: "labels.csv", Label: "severity"}}},
-		{Layout: Layout{Paths: "*"}},
+		{Layout: layout.Layout{Table: layout.Table{Label: "grade"}}},
+		{Layout: layout.Layout{Table: layout.Table{File: "labels.csv", Label: "severity"}}},
+		{Layout: layout.Layout{Paths: "*"}},
 	} {
 		found, err := SurveyAs(dir, known)
 		if err != nil || len(found.Questions) > 0 || found.Images != 4 {

@@ -9,8 +9,8 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/dploda/dploda/dataset/internal/spool"
-	"github.com/dploda/dploda/dataset/internal/testfiles"
+	"github.com/dploda/dploda/internal/data/spool"
+	"github.com/dploda/dploda/internal/data/testfiles"
 	"github.com/dploda/dploda/internal/format/arrays"
 )
 

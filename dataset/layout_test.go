@@ -12,7 +12,8 @@ import (
 	"testing"
 
 	_ "github.com/dploda/dploda/dataset/formats"
-	"github.com/dploda/dploda/dataset/internal/testfiles"
+	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/testfiles"
 )
 
 // TestDoubtsOfOlderConfigs: what the first release read is read as it was, and its owner hears
@@ -144,7 +145,7 @@ func TestArchivesAsPeopleGetThem(t *testing.T) {
 		}
 	}
 	twice := tree(t, map[string][]byte{"x-1.zip": zipOf("x/a/1.png"), "x-2.zip": zipOf("x/a/1.png")})
-	if _, err := (Source{Kind: KindFolder, Folder: twice, Layout: Layout{Archives: "merge"}}).Open(Train); err == nil || !strings.Contains(err.Error(), "would hide one of the two") {
+	if _, err := (Source{Kind: KindFolder, Folder: twice, Layout: layout.Layout{Archives: "merge"}}).Open(Train); err == nil || !strings.Contains(err.Error(), "would hide one of the two") {
 		t.Errorf("one name in two parts: %v", err)
 	}
 }
@@ -152,15 +153,15 @@ func TestArchivesAsPeopleGetThem(t *testing.T) {
 // TestARunNamesWhatAnOlderConfigMisses: it reads what it read, and says what that leaves out or takes in.
 func TestARunNamesWhatAnOlderConfigMisses(t *testing.T) {
 	one, two := greyPNG(t, 2, 2, 1), greyPNG(t, 2, 2, 2)
-	labels := Layout{Table: Table{File: "t.csv", Image: "image", Label: "label"}}
+	labels := layout.Layout{Table: layout.Table{File: "t.csv", Image: "image", Label: "label"}}
 	for want, c := range map[string]struct {
 		files  map[string][]byte
-		layout Layout
+		layout layout.Layout
 	}{
-		`not used: "train_extra" (1 image)`:                                   {map[string][]byte{"train/a/1.png": one, "train/b/2.png": two, "train_extra/a/3.png": one}, Layout{}},
+		`not used: "train_extra" (1 image)`:                                   {map[string][]byte{"train/a/1.png": one, "train/b/2.png": two, "train_extra/a/3.png": one}, layout.Layout{}},
 		`images are trained on that t.csv marks "test" in its column "split"`: {map[string][]byte{"1.png": one, "2.png": two, "t.csv": []byte("image,label,split\n1,a,train\n2,b,test")}, labels},
 		`not trained on: the images in "eye_test_van"`:                        {map[string][]byte{"1.png": one, "2.png": two, "eye_test_van/3.png": one, "t.csv": []byte("image,label\n1,a\n2,b\n3,a")}, labels},
-		"1 image called like an augmented copy":                               {map[string][]byte{"a/1.png": one, "a/1_flipped.png": two}, Layout{}},
+		"1 image called like an augmented copy":                               {map[string][]byte{"a/1.png": one, "a/1_flipped.png": two}, layout.Layout{}},
 	} {
 		o, err := Source{Kind: KindFolder, Folder: tree(t, c.files), Classes: ab, Layout: c.layout}.Open(Train)
 		if err != nil {

@@ -6,13 +6,10 @@ import (
 	"path"
 	"slices"
 
-	"github.com/dploda/dploda/dataset/internal/archive"
-	"github.com/dploda/dploda/dataset/internal/datadir"
-	"github.com/dploda/dploda/dataset/internal/layout"
+	"github.com/dploda/dploda/internal/data/archive"
+	"github.com/dploda/dploda/internal/data/datadir"
+	"github.com/dploda/dploda/internal/data/layout"
 )
-
-// MatchExact is the Table.Match by which a row names an image only by its path within the data folder.
-const MatchExact = layout.Exact
 
 // NeedsManifest reports whether reading a folder takes more than exact paths: rows that MatchExact
 // would not match, joined tables, a unit file of its own, or archives whose paths depend on what lies beside them.
@@ -23,7 +20,7 @@ func (s Source) NeedsManifest(g Grouping) bool {
 	if s.Layout.Table.Folder > 0 || len(s.Layout.Join) > 0 || g.File != "" && g.spec(roster{source: &s}).File == "" {
 		return true
 	}
-	t, err := layout.Open(s.layout(), s.Folder)
+	t, err := layout.Open(s.Layout, s.Folder)
 	if err != nil {
 		return true // Manifest says why
 	}
@@ -33,7 +30,7 @@ func (s Source) NeedsManifest(g Grouping) bool {
 		return true
 	}
 	exact := s
-	exact.Layout.Table.Match = MatchExact
+	exact.Layout.Table.Match = layout.Exact
 	return s.Layout.Table.File != "" && slices.ContainsFunc([]Split{Train, Test}, func(split Split) bool {
 		want, err1 := s.resolve(g, split)
 		got, err2 := exact.resolve(g, split)
@@ -45,7 +42,7 @@ func (s Source) NeedsManifest(g Grouping) bool {
 // split, as the rest of the layout and g give them. It decodes no image. Its errors name files.
 func (s Source) Manifest(g Grouping) ([]byte, error) {
 	s.Layout.Manifest = ""
-	if err := layout.Check(s.layout(), s.Folder, layout.Train, s.Classes, layout.Checks{LeaveOut: true, Resolving: true}); err != nil {
+	if err := layout.Check(s.Layout, s.Folder, layout.Train, s.Classes, layout.Checks{LeaveOut: true, Resolving: true}); err != nil {
 		return nil, err
 	}
 	train, err := s.resolve(g, Train)
@@ -53,7 +50,7 @@ func (s Source) Manifest(g Grouping) ([]byte, error) {
 		return nil, err
 	}
 	test, _ := s.resolve(g, Test) // a run that needs them is told what is wrong
-	return layout.EncodeManifest(append(train, test...), s.Attributes.Schema()), nil
+	return layout.EncodeManifest(append(train, test...), s.Layout.Attributes.Schema()), nil
 }
 
 // resolve gives the sorted entries of a split without the manifest. If only their units cannot be
@@ -65,7 +62,7 @@ func (s Source) resolve(g Grouping, split Split) ([]layout.Entry, error) {
 		return nil, err
 	}
 	defer l.Close()
-	entries := l.Entries(layout.Part(split == Test), s.Attributes.Schema())
+	entries := l.Entries(layout.Part(split == Test), s.Layout.Attributes.Schema())
 	defer layout.SortEntries(entries)
 	if g.File == "" {
 		return entries, nil

@@ -4,7 +4,7 @@ import (
 	"image"
 	"math"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
+	"github.com/dploda/dploda/internal/data/codec"
 )
 
 // WithinMargins is the part of an image that CropMargins leaves: at least one pixel. Margins are rounded up.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
+	"github.com/dploda/dploda/internal/data/codec"
 )
 
 func TestMarginsAreCutBeforeTheWindow(t *testing.T) {

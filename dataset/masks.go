@@ -3,7 +3,7 @@ package dataset
 import (
 	"slices"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
+	"github.com/dploda/dploda/internal/data/codec"
 )
 
 // maskFlags is flagMask, flagContinuous or, for blank images, line art and print, neither. It needs

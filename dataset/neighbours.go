@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/dataset/internal/datadir"
-	"github.com/dploda/dploda/dataset/internal/layout"
-	"github.com/dploda/dploda/dataset/internal/survey"
+	"github.com/dploda/dploda/internal/data/datadir"
+	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/survey"
 )
 
 // CheckNeighbours refuses images unless each file's class, unit and split follow from its own path
@@ -52,7 +52,7 @@ func (s Source) conflicts(g *Grouping, split Split) error {
 	if g != nil {
 		checks.UnitOf = g.unitInPath()
 	}
-	return layout.Check(s.layout(), s.Folder, layout.Part(split == Test), s.Classes, checks)
+	return layout.Check(s.Layout, s.Folder, layout.Part(split == Test), s.Classes, checks)
 }
 
 // aboutFolder names what an image folder holds beyond the images that were read, and images that
@@ -67,7 +67,7 @@ func (o *Opened) aboutFolder(units *Units) []string {
 	if o.source == nil {
 		return nil
 	}
-	all := survey.Unused(o.source.Layout.internal(), o.source.Folder)
+	all := survey.Unused(o.source.Layout, o.source.Folder)
 	if units.declared {
 		return all
 	}
@@ -95,7 +95,7 @@ func (o *Opened) aboutPeople(units *Units) []string {
 			l.Images, ofFiles = append(l.Images, datadir.File{Path: o.Names[i]}), append(ofFiles, unit)
 		}
 	}
-	return survey.People(o.source.Layout.internal(), o.source.Folder, l, survey.Grouping{Units: ofFiles, Declared: units.declared})
+	return survey.People(o.source.Layout, o.source.Folder, l, survey.Grouping{Units: ofFiles, Declared: units.declared})
 }
 
 // aboutRelated tells of images that their files show to be of one person or one photograph.

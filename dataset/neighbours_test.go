@@ -11,10 +11,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dploda/dploda/dataset/internal/annotation"
-	"github.com/dploda/dploda/dataset/internal/archive"
-	"github.com/dploda/dploda/dataset/internal/codec"
-	"github.com/dploda/dploda/dataset/internal/table"
+	"github.com/dploda/dploda/internal/data/annotation"
+	"github.com/dploda/dploda/internal/data/archive"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/table"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 

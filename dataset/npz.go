@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/dploda/dploda/dataset/internal/archive"
+	"github.com/dploda/dploda/internal/data/archive"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 

@@ -14,8 +14,8 @@ import (
 	"codeberg.org/sbinet/npyio"
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/dploda/dploda/dataset/internal/archive"
-	"github.com/dploda/dploda/dataset/internal/datadir"
+	"github.com/dploda/dploda/internal/data/archive"
+	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/format/arrays"
 )
 

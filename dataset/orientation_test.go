@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
-	"github.com/dploda/dploda/dataset/internal/testfiles"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/testfiles"
 )
 
 // The pixels are those of Pillow's ImageOps.exif_transpose.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
-	"github.com/dploda/dploda/dataset/internal/testfiles"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/testfiles"
 )
 
 // chunk is a chunk of a PNG file.

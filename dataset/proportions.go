@@ -3,7 +3,7 @@ package dataset
 import (
 	"slices"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
+	"github.com/dploda/dploda/internal/data/codec"
 )
 
 // Scaled is the size to which Resize scales an image, before any padding.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
+	"github.com/dploda/dploda/internal/data/codec"
 )
 
 // resize weights the rows that an output row covers, then of their sums the columns that each

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 
@@ -23,7 +24,7 @@ func isSampled(exists func(name string) bool) bool {
 // image files, or else Parquet. Other folders it leaves as they are.
 func (k *Known) inSamples(dir string) string {
 	exists := func(name string) bool { return disk.Exists(dir, name) }
-	switch forFiles := k.Table != (Table{}) || k.Paths != "" || k.Annotations.Places != nil; {
+	switch forFiles := k.Table != (layout.Table{}) || k.Paths != "" || k.Annotations.Places != nil; {
 	case !isSampled(exists) || k.Split.Train != "" || slices.ContainsFunc(sampledArrays, exists) && !forFiles:
 	case exists("images"):
 		if k.Split.Train = "images"; k.Table.Label != "" && exists(sampledLabels) {

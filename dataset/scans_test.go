@@ -9,12 +9,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/layout"
 )
 
 func scansIn(t *testing.T, files map[string][]byte) Source {
 	return Source{
-		Kind: KindFolder, Folder: tree(t, files), Layout: Layout{Paths: "CLASS/*", Slices: Slices{Count: 99}},
+		Kind: KindFolder, Folder: tree(t, files), Layout: layout.Layout{Paths: "CLASS/*", Slices: codec.Slices{Count: 99}},
 		Transform: Transform{Window: Window{Low: -1000, High: 1000}},
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
+	"github.com/dploda/dploda/internal/data/codec"
 )
 
 // isHounsfield reports whether a file declares CT, or has its histogram: peaks at air and at soft

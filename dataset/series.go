@@ -6,10 +6,10 @@ import (
 	"path"
 	"slices"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
-	"github.com/dploda/dploda/dataset/internal/datadir"
-	"github.com/dploda/dploda/dataset/internal/layout"
-	"github.com/dploda/dploda/dataset/internal/table"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/datadir"
+	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/table"
 )
 
 // A series is the DICOM images with one SeriesInstanceUID and PatientID, in the order of their listing.
@@ -32,7 +32,7 @@ func seriesOf(files []taggedFile) (all []series) {
 
 // pickSlices removes from a listing the single-frame files that the declared slices pass over, and
 // returns their paths. What is picked of a series depends on its own files alone.
-func pickSlices(l *layout.Listing, all []series, declared Slices) (passedOver []string) {
+func pickSlices(l *layout.Listing, all []series, declared codec.Slices) (passedOver []string) {
 	if declared.Count == 0 {
 		return nil
 	}

@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/layout"
 )
 
 // sliceFile is an axial DICOM image of two pixels, the second of which is its z.
@@ -51,7 +54,7 @@ func openSeries(t *testing.T, count int, sets ...map[string][]byte) *Opened {
 	for _, set := range sets {
 		maps.Copy(files, set)
 	}
-	o, err := Source{Kind: KindFolder, Folder: tree(t, files), Classes: ab, Layout: Layout{Slices: Slices{Count: count}}}.Open(Train)
+	o, err := Source{Kind: KindFolder, Folder: tree(t, files), Classes: ab, Layout: layout.Layout{Slices: codec.Slices{Count: count}}}.Open(Train)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +147,7 @@ func TestScoutsByTheirDescriptions(t *testing.T) {
 	for i, description := range []string{"T2 ax", "Skeletal Survey", "Bloc", "SURVEY", "WIP Survey", "WIP_SURVEY_MST", "WIP loc"} {
 		files[fmt.Sprint("a/", i, ".dcm")] = sliceFile{patient: "p", series: fmt.Sprint(i)}.described(description)
 	}
-	o, err := Source{Kind: KindFolder, Folder: tree(t, files), Layout: Layout{SkipDICOM: []string{"localizer"}}}.Open(Train)
+	o, err := Source{Kind: KindFolder, Folder: tree(t, files), Layout: layout.Layout{SkipDICOM: []string{"localizer"}}}.Open(Train)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
+	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 

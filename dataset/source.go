@@ -11,13 +11,13 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"github.com/dploda/dploda/dataset/internal/annotation"
-	"github.com/dploda/dploda/dataset/internal/codec"
-	"github.com/dploda/dploda/dataset/internal/datadir"
-	"github.com/dploda/dploda/dataset/internal/layout"
-	"github.com/dploda/dploda/dataset/internal/spool"
-	"github.com/dploda/dploda/dataset/internal/survey"
 	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/data/annotation"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/datadir"
+	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/spool"
+	"github.com/dploda/dploda/internal/data/survey"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/regions"
 )
@@ -32,11 +32,9 @@ type Source struct {
 	// Classes are the declared names. With nil ones the classes are those that
 	// occur, which tells which occur: that is for public data.
 	Classes []string
-	Layout  Layout // of KindFolder
-	// Attributes are the columns of Layout.Table with further labels. Beside them, a table without a Label has one class.
-	Attributes attributes.Columns
+	Layout  layout.Layout // of KindFolder
 	// Annotations are the masks or boxes of KindFolder or KindNPZ; nil: none are read.
-	Annotations *Annotations
+	Annotations *annotation.Spec
 	Transform   Transform
 	// LeaveOut leaves out the files that cannot be used, each for itself, where
 	// Open refuses them otherwise.
@@ -54,7 +52,7 @@ type Opened struct {
 	Names []string
 	// LeftOut are the files that Source.LeaveOut left out.
 	LeftOut []Unreadable
-	// Attributes are those of each image; nil without Source.Attributes.
+	// Attributes are those of each image; nil without Layout.Attributes.
 	Attributes []attributes.Row
 	// Annotation returns an image's masks or boxes; it is nil where none were read.
 	Annotation func(image int) regions.Annotation
@@ -130,13 +128,13 @@ func (s Source) checkNames() error {
 			seen[n] = true
 		}
 	}
-	if len(s.Attributes) > 0 && (s.Kind != KindFolder || s.Layout.Table.File == "") {
+	if len(s.Layout.Attributes) > 0 && (s.Kind != KindFolder || s.Layout.Table.File == "") {
 		return errors.New("attributes need a table in a folder of images")
 	}
 	if a := s.Annotations; a != nil && (a.Places == nil || s.Kind != map[bool]string{true: KindNPZ, false: KindFolder}[a.Format == annotation.Arrays]) {
 		return errors.New("data.annotations needs a folder of images or an npz file, a format and places: 'dploda init' writes them")
 	}
-	return s.Attributes.Check(s.Layout.Table.Label)
+	return s.Layout.Attributes.Check(s.Layout.Table.Label)
 }
 
 // openArrays opens the kinds whose files hold many images each.
@@ -171,6 +169,10 @@ func (s Source) openArrays(split Split) (*Opened, error) {
 		err = s.annotateArrays(o, l, split)
 	}
 	return o, err
+}
+
+func (s Source) list(split Split) (*layout.Listing, error) {
+	return layout.List(s.Layout, s.Folder, layout.Part(split == Test), s.Classes)
 }
 
 // ErrNoHeldOut is wrapped by Open where the data have no Test split.
@@ -253,7 +255,7 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 	defer l.Close()
 	var annotations *annotation.Reader
 	if s.Annotations != nil {
-		if annotations, err = annotation.Open(*s.Annotations, s.layout(), s.Folder); err != nil {
+		if annotations, err = annotation.Open(*s.Annotations, s.Layout, s.Folder); err != nil {
 			return nil, err
 		}
 		defer annotations.Close()
@@ -284,7 +286,7 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 			return nil, fmt.Errorf("%s: %w", s.Folder, err)
 		}
 		o.Names, o.flags = append(o.Names, f.Path), append(o.flags, p.Flags)
-		if len(s.Attributes) > 0 {
+		if len(s.Layout.Attributes) > 0 {
 			o.Attributes = append(o.Attributes, f.Attributes)
 		}
 		if annotations != nil {
@@ -479,7 +481,7 @@ func (s Source) withFile(l *layout.Listing, path string, use func(codec.Image)) 
 	if err != nil {
 		return err
 	}
-	_, err = codec.UseSlices(in, codec.Slices(s.Layout.Slices), func(p codec.Image) (any, error) {
+	_, err = codec.UseSlices(in, s.Layout.Slices, func(p codec.Image) (any, error) {
 		use(p)
 		return nil, nil
 	})

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/dploda/dploda/dataset/internal/cache"
-	"github.com/dploda/dploda/dataset/internal/codec"
-	"github.com/dploda/dploda/dataset/internal/datadir"
-	"github.com/dploda/dploda/dataset/internal/layout"
+	"github.com/dploda/dploda/internal/data/cache"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/datadir"
+	"github.com/dploda/dploda/internal/data/layout"
 )
 
 // summaryCache holds the summaries of a listing's files from one survey to the next. No decision on
@@ -52,7 +52,7 @@ func (k Kept) openSummaries(l *layout.Listing) *summaryCache {
 	return s
 }
 
-func (s *summaryCache) summarize(l *layout.Listing, f datadir.File, slices Slices) (all []summarized) {
+func (s *summaryCache) summarize(l *layout.Listing, f datadir.File, slices codec.Slices) (all []summarized) {
 	summaries, id, err := readThrough(s.key, l, f, slices, func(id cache.ID) (summary, bool) {
 		cached, ok := s.before[id]
 		return cached, ok

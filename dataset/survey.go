@@ -11,11 +11,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dploda/dploda/dataset/internal/archive"
-	"github.com/dploda/dploda/dataset/internal/datadir"
-	"github.com/dploda/dploda/dataset/internal/layout"
-	"github.com/dploda/dploda/dataset/internal/survey"
 	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/data/archive"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/datadir"
+	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/survey"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
@@ -58,12 +59,11 @@ type Found struct {
 	TestImages int `json:"test_images"`
 	Shades
 	// Layout is how an image folder is read, and Questions what its owner must say before it is.
-	Layout
+	layout.Layout
 	Questions []string `json:"questions,omitempty"`
 	Remarks   []string `json:"remarks,omitempty"` // on names and tables
-	// Attributes are the labels beside the class, and AttributeCounts the images with each value of each.
-	Attributes      attributes.Columns `json:"attributes,omitempty"`
-	AttributeCounts [][]int            `json:"attribute_counts,omitempty"`
+	// AttributeCounts are the images with each value of each of the Attributes.
+	AttributeCounts [][]int `json:"attribute_counts,omitempty"`
 	// Annotations are the masks or boxes that are read; nil: none.
 	Annotations *FoundAnnotations `json:"annotations,omitempty"`
 	// Evidence is what RareLabels counts.
@@ -166,7 +166,7 @@ func Survey(dir string) (*Found, error) { return SurveyAs(dir, Known{}) }
 
 // Known is what the owner says of an image folder before it is surveyed.
 type Known struct {
-	Layout
+	layout.Layout
 	Classes []string // in the order of their labels; nil: those that are found
 	Grouped bool     // units are declared
 	// Units, if given, keeps their folders from being proposed as classes, and their table from being called unused.
@@ -178,9 +178,9 @@ type Known struct {
 	// Kept is where it is kept what a survey tells of each file, for the next one.
 	Kept Kept
 	// Labels, if they have columns, take the place of Table.Label.
-	Labels Labels
+	Labels survey.Labels
 	// Annotations are what need not be guessed of masks or boxes.
-	Annotations KnownAnnotations
+	Annotations survey.Annotations
 }
 
 // SurveyAs is Survey of a folder of which something is known.
@@ -196,10 +196,10 @@ func SurveyAs(dir string, known Known) (*Found, error) {
 	if known.Annotations.None && known.Annotations.Asked() {
 		return nil, errors.New("--annotations none reads no masks or boxes, so the other flags for them cannot apply: leave out one or the other")
 	}
-	if err := survey.Annotations(known.Annotations).CheckColumns(); err != nil {
+	if err := known.Annotations.CheckColumns(); err != nil {
 		return nil, err
 	}
-	if dir = known.inSamples(dir); known.Table != (Table{}) || known.Paths != "" || known.Archives != "" || known.Split.Train != "" {
+	if dir = known.inSamples(dir); known.Table != (layout.Table{}) || known.Paths != "" || known.Archives != "" || known.Split.Train != "" {
 		return surveyFolder(dir, known)
 	}
 	dir, kind, err := recognise(dir, known.FollowLinks)
@@ -284,9 +284,9 @@ func recognise(dir string, followLinks bool) (at, kind string, err error) {
 }
 
 func surveyFolder(dir string, known Known) (*Found, error) {
-	p, err := survey.Propose(dir, known.Layout.internal(), survey.Given{
-		UnitFolder: known.Units.Folder, UnitFile: known.Units.File, UnitColumn: known.Units.Column, Labels: survey.Labels(known.Labels), Classes: known.Classes != nil,
-		Annotations: survey.Annotations(known.Annotations),
+	p, err := survey.Propose(dir, known.Layout, survey.Given{
+		UnitFolder: known.Units.Folder, UnitFile: known.Units.File, UnitColumn: known.Units.Column, Labels: known.Labels, Classes: known.Classes != nil,
+		Annotations: known.Annotations,
 	})
 	if err != nil {
 		return nil, err
@@ -297,7 +297,7 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 	if (len(known.Labels.Columns) > 1 || known.Labels.Declared != nil) && p.Layout.Table.File == "" {
 		return nil, fmt.Errorf("the labels need a table in %s that names the images: say with --table which", dir)
 	}
-	if known.Slices.Count == 0 && known.Slices != (Slices{}) {
+	if known.Slices.Count == 0 && known.Slices != (codec.Slices{}) {
 		p.Questions = append(p.Questions, "--slice-middle and --slice-plane choose among the slices of volumes: say with --slices how many are read")
 	}
 	classes := known.Classes
@@ -315,8 +315,8 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 	defer l.Close()
 	s := newSurveyor(KindFolder, dir)
 	s.each = known.Each
-	s.found.Layout, s.found.Questions, s.found.Remarks = exported(p.Layout), p.Questions, append(p.Remarks, survey.AlikeClasses(l.Classes)...)
-	s.found.Attributes, s.found.Evidence = p.Layout.Attributes, p.Evidence
+	s.found.Layout, s.found.Questions, s.found.Remarks = p.Layout, p.Questions, append(p.Remarks, survey.AlikeClasses(l.Classes)...)
+	s.found.Evidence = p.Evidence
 	s.found.Words = p.Layout.Table.File != "" || strings.Contains(path.Base(p.Layout.Paths), "CLASS")
 	s.found.Classes, s.found.Counts = l.Classes, make([]int, len(l.Classes))
 	series := s.found.selectDICOM(l)

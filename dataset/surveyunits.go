@@ -5,7 +5,7 @@ import (
 	"path"
 	"path/filepath"
 
-	"github.com/dploda/dploda/dataset/internal/annotation"
+	"github.com/dploda/dploda/internal/data/annotation"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 

@@ -8,7 +8,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
+	"github.com/dploda/dploda/internal/data/codec"
 )
 
 // Tags returns a keyed hash of each image of the sets, in ascending order: the first

@@ -13,8 +13,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
-	"github.com/dploda/dploda/dataset/internal/testfiles"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/testfiles"
 )
 
 func tagsOf(t *testing.T, key []byte, d Dataset) [][16]byte {

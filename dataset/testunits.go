@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/dploda/dploda/dataset/internal/layout"
+	"github.com/dploda/dploda/internal/data/layout"
 )
 
 // testTables are the further tables of test images that have the column of the units, if the table of labels gives these.
@@ -21,7 +21,7 @@ func (g Grouping) testTables(r roster) (files []string, _ error) {
 	for _, file := range l.TablesBeside(spec.File) {
 		rows, _, err := layout.OpenTestTable(l.Dir, file, spec)
 		if err == nil {
-			rows, err = r.source.layout().JoinTo(l.Dir, rows, true)
+			rows, err = r.source.Layout.JoinTo(l.Dir, rows, true)
 		}
 		if err != nil {
 			return nil, errChanged

@@ -35,7 +35,7 @@ func (f *Found) ByUnit(images []Traits, g Grouping) ([][]Traits, error) {
 }
 
 func (f *Found) source() *Source {
-	return &Source{Kind: f.Kind, Folder: f.Folder, Layout: f.Layout, Attributes: f.Attributes, Classes: f.Classes}
+	return &Source{Kind: f.Kind, Folder: f.Folder, Layout: f.Layout, Classes: f.Classes}
 }
 
 func (f *Found) units(images []Traits, g Grouping) (*Units, error) {

@@ -14,9 +14,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dploda/dploda/dataset/internal/archive"
-	"github.com/dploda/dploda/dataset/internal/layout"
-	"github.com/dploda/dploda/dataset/internal/table"
+	"github.com/dploda/dploda/internal/data/archive"
+	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/table"
 )
 
 // read reads the unit file. Its errors are fixed sentences behind the file's name and line.
@@ -26,7 +26,7 @@ func (g Grouping) read(r roster) (*Units, error) {
 		if r.source.Layout.Manifest != "" {
 			return byManifest(r)
 		}
-		mount = r.source.Layout.internal().Mount()
+		mount = r.source.Layout.Mount()
 	}
 	file, err := archive.OpenFile(g.File, mount)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -157,12 +157,12 @@ func (g Grouping) parse(content io.Reader, r roster) (*Units, error) {
 
 // join adds the further tables to the table of labels, or to one of test images.
 func (s Source) join(rows *table.Table, test bool) (*table.Table, error) {
-	t, err := layout.Open(s.layout(), s.Folder)
+	t, err := layout.Open(s.Layout, s.Folder)
 	if err != nil {
 		return nil, errChanged
 	}
 	defer t.Close()
-	return s.layout().JoinTo(t, rows, test)
+	return s.Layout.JoinTo(t, rows, test)
 }
 
 // ownUnit names a unit of one image. A path may be too long for that.

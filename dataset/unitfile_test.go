@@ -16,9 +16,9 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"pgregory.net/rapid"
 
-	"github.com/dploda/dploda/dataset/internal/table"
-	"github.com/dploda/dploda/dataset/internal/testfiles"
-	"github.com/dploda/dploda/dataset/internal/testfiles/workbook"
+	"github.com/dploda/dploda/internal/data/table"
+	"github.com/dploda/dploda/internal/data/testfiles"
+	"github.com/dploda/dploda/internal/data/testfiles/workbook"
 )
 
 // readUnits reads a unit file's content.

@@ -10,7 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/layout"
 )
 
 //go:embed testdata/volumes.tsv
@@ -89,8 +90,8 @@ func TestAVolumeIsOneUnit(t *testing.T) {
 		Kept:   keptIn(t.TempDir(), key),
 	}
 	settle()
-	for declared, want := range map[Slices][]int{{Count: 2}: {1, 3}, {Count: 1}: {2}, {Count: 9, Middle: 60}: {1, 2, 3}} {
-		s.Layout = Layout{Paths: "CLASS/*", Slices: declared}
+	for declared, want := range map[codec.Slices][]int{{Count: 2}: {1, 3}, {Count: 1}: {2}, {Count: 9, Middle: 60}: {1, 2, 3}} {
+		s.Layout = layout.Layout{Paths: "CLASS/*", Slices: declared}
 		for range 2 { // the second time from the cache
 			o, err := s.Open(Train)
 			if err != nil || o.Len() != 2*len(want)+1 {
@@ -114,7 +115,7 @@ func TestAVolumeIsOneUnit(t *testing.T) {
 			}
 		}
 	}
-	s.Layout.Slices = Slices{}
+	s.Layout.Slices = codec.Slices{}
 	if o, err := s.Open(Train); err != nil || o.Len() != 1 {
 		t.Errorf("without slices, .nii.gz files beside images are skipped as before: %v", err)
 	}
@@ -124,7 +125,7 @@ func TestAVolumeIsKnownByOtherSlices(t *testing.T) {
 	key, names := []byte("key"), []string{"nifti i4", "nifti u2", "dicom rle", "tiff lzw"}
 	open := func(name string, count int) *Opened { // counts 1 and 2 have no slice in common
 		v := volumeNamed(t, name)
-		s := Source{Kind: KindFolder, Folder: tree(t, map[string][]byte{"a/1": v.file}), Layout: Layout{Slices: Slices{Count: count}}}
+		s := Source{Kind: KindFolder, Folder: tree(t, map[string][]byte{"a/1": v.file}), Layout: layout.Layout{Slices: codec.Slices{Count: count}}}
 		if name != "tiff lzw" { // which needs no transform
 			s.Transform.Window = v.window
 		}

@@ -2,7 +2,7 @@
 
     pip install pydicom pydicom-data numpy pillow pylibjpeg pylibjpeg-libjpeg pylibjpeg-openjpeg pyjpegls
     python tools/dicom_samples.py DIR
-    DPLODA_DICOM_SAMPLES=DIR go test -v -run TestPydicomSamples ./dataset/internal/codec
+    DPLODA_DICOM_SAMPLES=DIR go test -v -run TestPydicomSamples ./internal/data/codec
 
 DIR gets a link to each NAME.dcm and, where pydicom decodes one frame of it, NAME.dcm.want: a line
 with how far a sample may be off, and the samples channel by channel as big-endian int32, with

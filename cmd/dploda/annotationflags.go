@@ -4,13 +4,12 @@ import (
 	"errors"
 	"strconv"
 
+	"github.com/dploda/dploda/internal/data/survey"
 	"github.com/spf13/pflag"
-
-	"github.com/dploda/dploda/dataset"
 )
 
 // annotationFlags declare what init and inspect would otherwise guess of masks and boxes.
-func annotationFlags(flags *pflag.FlagSet, a *dataset.KnownAnnotations) {
+func annotationFlags(flags *pflag.FlagSet, a *survey.Annotations) {
 	eitherWay := func(name, usage string, yes, no *bool) {
 		flags.BoolFunc(name, usage, func(value string) (err error) {
 			*yes, err = strconv.ParseBool(value)

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inspect"
@@ -130,7 +130,7 @@ func layoutFlags(flags *pflag.FlagSet, y *inspect.Known) {
 		if y.Table.File == "" {
 			y.Table.File = file
 		} else if file != y.Table.File {
-			y.Join = append(y.Join, dataset.Join{File: file})
+			y.Join = append(y.Join, layout.Join{File: file})
 		}
 		return nil
 	})

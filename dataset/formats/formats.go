@@ -2,7 +2,7 @@
 // that alone, as one does with image/png: its libraries make a program ten megabytes larger.
 package formats
 
-import "github.com/dploda/dploda/dataset/internal/readers"
+import "github.com/dploda/dploda/internal/data/readers"
 
 func init() {
 	readers.Workbook = readWorkbook

@@ -13,7 +13,7 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
-	"github.com/dploda/dploda/dataset/internal/readers"
+	"github.com/dploda/dploda/internal/data/readers"
 )
 
 // parquetFile is a Parquet file as Hugging Face's datasets write it: a column of image files

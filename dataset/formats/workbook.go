@@ -8,7 +8,7 @@ import (
 
 	"github.com/xuri/excelize/v2"
 
-	"github.com/dploda/dploda/dataset/internal/readers"
+	"github.com/dploda/dploda/internal/data/readers"
 )
 
 func readWorkbook(content []byte, sheet string, most int64) ([]string, iter.Seq2[readers.Cells, error], error) {

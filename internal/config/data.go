@@ -148,7 +148,7 @@ type Table struct {
 	Version int `yaml:"version,omitempty"`
 }
 
-// Split says which images of a folder are trained on, and which are held out (dataset.Splits).
+// Split says which images of a folder are trained on, and which are held out (layout.Split).
 type Split struct {
 	// Train is the folder of the training images. A dot means the data folder itself.
 	Train string `yaml:"train,omitempty"`

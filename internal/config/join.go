@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Join is a further table within the data folder (dataset.Join).
+// Join is a further table within the data folder (layout.Join).
 type Join struct {
 	File      string   `yaml:"file"`
 	Key       []string `yaml:"key,omitempty"`

@@ -12,6 +12,9 @@ import (
 	"github.com/dploda/dploda/dataset"
 	_ "github.com/dploda/dploda/dataset/formats" // workbooks and Parquet files
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/annotation"
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/drawn"
@@ -85,28 +88,28 @@ func (r Reader) openFiles(d config.Data, folder string, split dataset.Split) (da
 
 // Source is how a config reads the files in a folder.
 func Source(d config.Data, folder string) dataset.Source {
-	var joins []dataset.Join
+	var joins []layout.Join
 	for _, j := range d.Join {
-		joins = append(joins, dataset.Join(j))
+		joins = append(joins, layout.Join(j))
 	}
 	return dataset.Source{
-		Kind: d.Kind, Folder: folder, Images: d.Images, Labels: d.Labels, Classes: d.ClassNames, Attributes: d.Attributes, Annotations: annotations(d.Annotations),
-		Layout: dataset.Layout{
-			Archives: d.Archives, Split: dataset.Splits(d.Split), Table: dataset.Table(d.Table), Join: joins, Paths: d.Paths, Ignore: d.Ignore, FollowLinks: d.Links == config.LinksFollow,
-			Slices: dataset.Slices(d.Slices), SkipDICOM: d.SkipDICOM, Manifest: ManifestFile(d, folder),
+		Kind: d.Kind, Folder: folder, Images: d.Images, Labels: d.Labels, Classes: d.ClassNames, Annotations: annotations(d.Annotations),
+		Layout: layout.Layout{
+			Archives: d.Archives, Split: layout.Split(d.Split), Table: layout.Table(d.Table), Join: joins, Paths: d.Paths, Ignore: d.Ignore, FollowLinks: d.Links == config.LinksFollow,
+			Slices: codec.Slices(d.Slices), SkipDICOM: d.SkipDICOM, Manifest: ManifestFile(d, folder), Attributes: d.Attributes,
 		},
 		Transform: transform(d.Transform), LeaveOut: d.Unusable == config.FilesLeaveOut || d.Corrupt == config.FilesLeaveOut,
 	}
 }
 
-func annotations(a *config.Annotations) *dataset.Annotations {
+func annotations(a *config.Annotations) *annotation.Spec {
 	if a == nil {
 		return nil
 	}
-	out := &dataset.Annotations{Format: a.Format, Kinds: a.Kinds, Values: a.Values, Boxes: a.Boxes,
-		Missing: a.Missing, ByName: a.ByName, Unturned: a.Unturned, Columns: dataset.BoxColumns(a.Columns), Relative: a.Relative, Keypoints: a.Keypoints, Indexed: a.Indexed}
+	out := &annotation.Spec{Format: a.Format, Kinds: a.Kinds, Values: a.Values, Boxes: a.Boxes,
+		Missing: a.Missing, ByName: a.ByName, Unturned: a.Unturned, Columns: annotation.Columns(a.Columns), Relative: a.Relative, Keypoints: a.Keypoints, Indexed: a.Indexed}
 	for _, p := range a.Places {
-		out.Places = append(out.Places, dataset.AnnotationPlace(p))
+		out.Places = append(out.Places, annotation.Place(p))
 	}
 	return out
 }

@@ -62,7 +62,7 @@ func ListFolder(dir string, known Known, g dataset.Grouping) (value any, text st
 	}
 	s := sourceOf(found)
 	if a := found.Annotations; a != nil && a.Kinds != nil {
-		s.Annotations, s.LeaveOut = &a.Annotations, s.LeaveOut || a.Unusable != nil
+		s.Annotations, s.LeaveOut = &a.Spec, s.LeaveOut || a.Unusable != nil
 	}
 	s.Transform = dataset.Transform{ // which fits every image
 		Window: dataset.Window{Own: dataset.WindowMinMax}, Background: dataset.White, Channels: dataset.Grey, Resize: [2]int{1, 1},
@@ -71,7 +71,7 @@ func ListFolder(dir string, known Known, g dataset.Grouping) (value any, text st
 }
 
 func sourceOf(found *dataset.Found) dataset.Source {
-	return dataset.Source{Kind: found.Kind, Folder: found.Folder, Layout: found.Layout, Attributes: found.Attributes, Classes: found.Classes, LeaveOut: len(found.Unreadable) > 0}
+	return dataset.Source{Kind: found.Kind, Folder: found.Folder, Layout: found.Layout, Classes: found.Classes, LeaveOut: len(found.Unreadable) > 0}
 }
 
 const wouldBeRefused = "a private run would be refused: "
@@ -101,7 +101,7 @@ func (l *fileList) add(s dataset.Source, o *dataset.Opened, g dataset.Grouping, 
 	if err != nil {
 		names = make([]string, o.Len())
 	}
-	schema := s.Attributes.Schema()
+	schema := s.Layout.Attributes.Schema()
 	for i, unit := range names {
 		if i == 0 || o.Path(i) != o.Path(i-1) {
 			f := listedFile{File: o.Path(i), Class: o.Classes()[o.Label(i)], Unit: unit, Split: split}

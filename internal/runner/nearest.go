@@ -11,6 +11,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/evaluate/nearest"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/watch"
@@ -83,7 +84,7 @@ func openPublished(folder string, classes []string) (dataset.Dataset, error) {
 	}
 	set, err := sampling.Read(folder)
 	if parquet := filepath.Join(folder, "samples.parquet"); err != nil && disk.Exists(parquet) { // it may have been copied alone
-		y := dataset.Layout{Split: dataset.Splits{Train: "."}, Table: dataset.Table{File: "samples.jsonl", Image: "image", Label: "label", Match: dataset.MatchExact}}
+		y := layout.Layout{Split: layout.Split{Train: "."}, Table: layout.Table{File: "samples.jsonl", Image: "image", Label: "label", Match: layout.Exact}}
 		if alone, err := (dataset.Source{Kind: dataset.KindFolder, Folder: parquet, Layout: y, Classes: classes}).Open(dataset.Train); err == nil {
 			return alone, nil
 		}

@@ -50,9 +50,9 @@ func drawnMasks(t *testing.T, folder string, h, w int) (masks [][]uint8) {
 func surveyed(t *testing.T, folder string, known dataset.Known) (*dataset.Opened, []string) {
 	found, err := dataset.SurveyAs(folder, known)
 	must(t, err)
-	s, categories := dataset.Source{Kind: found.Kind, Folder: found.Folder, Layout: found.Layout, Classes: found.Classes, Attributes: found.Attributes}, []string(nil)
+	s, categories := dataset.Source{Kind: found.Kind, Folder: found.Folder, Layout: found.Layout, Classes: found.Classes}, []string(nil)
 	if a := found.Annotations; a != nil {
-		s.Annotations, categories, found.Questions = &a.Annotations, a.Kinds, slices.Concat(found.Questions, a.Questions, a.Undecided)
+		s.Annotations, categories, found.Questions = &a.Spec, a.Kinds, slices.Concat(found.Questions, a.Questions, a.Undecided)
 	}
 	if len(found.Questions) > 0 {
 		t.Fatal(found.Questions)

@@ -112,7 +112,7 @@ func oneLine(comment *ast.CommentGroup) string {
 	return strings.Join(strings.Fields(comment.Text()), " ")
 }
 
-// goName is a remark on where the code is, such as (dataset.Layout).
+// goName is a remark on where the code is, such as (layout.Layout).
 var goName = regexp.MustCompile(` \([a-z]+[./][A-Za-z]+\)`)
 
 // predicate is a comment without the name that it begins with: "X is the …" becomes "the …".

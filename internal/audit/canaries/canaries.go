@@ -11,6 +11,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/survey"
 	"github.com/dploda/dploda/internal/drawn"
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/nn/vit"
@@ -72,7 +73,7 @@ func (c Collection) Init(ctx context.Context, dir string, present []bool) (*conf
 	}
 	o := draft.Options{
 		Epsilon: c.Epsilon, Delta: c.Delta, Nominal: c.Nominal, Size: c.Side, ScoreOn: "held-out", SkipChecks: config.CheckNominalSize,
-		Known: &dataset.Known{Classes: all.Classes(), Labels: dataset.Labels{Columns: []string{"shape"}}},
+		Known: &dataset.Known{Classes: all.Classes(), Labels: survey.Labels{Columns: []string{"shape"}}},
 	}
 	if c.Patients {
 		o.UnitColumn, o.Known.Labels.Columns = "patient", []string{"shape", "tint", "marked"}

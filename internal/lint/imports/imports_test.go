@@ -17,7 +17,7 @@ const module = "github.com/dploda/dploda"
 // groups name trees that are allowed together.
 var groups = map[string][]string{
 	"LIBRARIES": {
-		"internal/attributes", "internal/bench", "internal/config", "internal/device", "internal/display", "internal/format",
+		"internal/attributes", "internal/bench", "internal/config", "internal/data", "internal/device", "internal/display", "internal/format",
 		"internal/network", "internal/nn/vit", "internal/numeric", "internal/process", "internal/regions", "internal/safetensors",
 		"internal/drawn", "internal/sites", "internal/storage", "internal/wire",
 	},
@@ -54,11 +54,12 @@ var layers = map[string][]string{
 	"internal/process/logs":      {},
 	"internal/format/tfevents":   {}, // points and pictures; not of what
 	"internal/process/safeguard": {},
-	"internal/storage/disk":      {},                                                                                                                                                      // whole and durable files; not what is in them
-	"internal/display/terminal":  {},                                                                                                                                                      // text for people; not of what
-	"internal/network/certs":     {"internal/storage/disk", "internal/wire"},                                                                                                              // who a node is; not what it does
-	"checkpoint":                 {"internal/storage/disk"},                                                                                                                               // named sections and blobs; neither training nor ranks
-	"dataset":                    {"internal/attributes", "internal/regions", "internal/format/arrays", "internal/storage/disk", "internal/numeric/tensors", "internal/display/terminal"}, // never which example is sampled
+	"internal/storage/disk":      {},                                                                                                                                                                       // whole and durable files; not what is in them
+	"internal/display/terminal":  {},                                                                                                                                                                       // text for people; not of what
+	"internal/network/certs":     {"internal/storage/disk", "internal/wire"},                                                                                                                               // who a node is; not what it does
+	"checkpoint":                 {"internal/storage/disk"},                                                                                                                                                // named sections and blobs; neither training nor ranks
+	"dataset":                    {"internal/data", "internal/attributes", "internal/regions", "internal/format/arrays", "internal/storage/disk", "internal/numeric/tensors", "internal/display/terminal"}, // never which example is sampled
+	"internal/data":              {"internal/attributes", "internal/regions", "internal/format/arrays", "internal/storage/disk", "internal/display/terminal"},
 	"internal/network/hub":       {"internal/safetensors", "internal/process/buildinfo", "internal/storage/disk"},
 	"internal/config":            {"internal/attributes", "internal/regions"},
 	"internal/attributes":        {},
@@ -154,7 +155,7 @@ var layers = map[string][]string{
 	"internal/runner":  {"RUN", "dp", "internal/audit", "MODELS", "LIBRARIES", "checkpoint", "dataset", "COORDINATOR", "WORKERS", "ringallreduce"},
 	// ... out of parts that know no run.
 	"internal/watch":    {},
-	"internal/inputs":   {"internal/stored/misread", "internal/drawn", "internal/attributes", "internal/regions", "internal/storage/tags", "internal/display/owner", "dataset", "internal/config", "internal/storage/disk", "internal/display/terminal"},
+	"internal/inputs":   {"internal/data", "internal/stored/misread", "internal/drawn", "internal/attributes", "internal/regions", "internal/storage/tags", "internal/display/owner", "dataset", "internal/config", "internal/storage/disk", "internal/display/terminal"},
 	"pipeline/privacy":  {"dp", "internal/storage/disk", "internal/display/terminal"}, // a function of the ledger
 	"pipeline/results":  {"pipeline/privacy", "MODELS", "internal/display/charts", "internal/config", "internal/regions", "internal/storage/disk", "internal/format/images", "internal/display/terminal"},
 	"internal/crew":     {"COORDINATOR", "WORKERS", "dp/plan", "LIBRARIES"},                   // workers; not of what

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/annotation"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
@@ -68,7 +68,7 @@ func (d *draft) askOfKinds() string {
 	}
 	var odd []string
 	few := maxFew
-	if slices.Equal(a.Kinds, []string{dataset.UnnamedKind}) { // which tells only that there are regions
+	if slices.Equal(a.Kinds, []string{annotation.Unnamed}) { // which tells only that there are regions
 		few = d.few()
 	}
 	for kind, n := range a.UnitsOfKinds(d.units) {

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/survey"
 	"github.com/dploda/dploda/internal/inputs"
 )
 
@@ -26,7 +28,7 @@ func TestInitAsksWhichFolderOfMasksIsMeant(t *testing.T) {
 		}
 	}
 	draft := func(ignore string, places ...string) (*Draft, error) {
-		known := dataset.Known{Layout: dataset.Layout{Ignore: []string{ignore}}, Annotations: dataset.KnownAnnotations{Places: places}}
+		known := dataset.Known{Layout: layout.Layout{Ignore: []string{ignore}}, Annotations: survey.Annotations{Places: places}}
 		return New(t.Context(), dir, Options{Epsilon: 8, Nominal: unsampled, Known: &known})
 	}
 	if _, err := draft("by Ann"); err == nil || !strings.Contains(inputs.ForOwner(err), "masks in several folders") {
@@ -56,18 +58,18 @@ func TestInitPublishesOnlyCommonKindsOfRegion(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(dir, "classes.txt"), []byte("scratch\ntattoo\n"), 0o644))
 	for _, c := range []struct {
 		method string
-		known  dataset.KnownAnnotations
+		known  survey.Annotations
 		drawn  bool
 		want   string // in the refusal, or else in what the owner reads
 	}{
 		{want: `"tattoo" (1 image). Name each category`},
-		{known: dataset.KnownAnnotations{Kinds: []string{"scratch"}}, drawn: true, want: "scratch (0) in 15 files, none in 1"},
-		{known: dataset.KnownAnnotations{Kinds: []string{"scratch", "dent=7"}}, want: "a category is in no image"},
-		{known: dataset.KnownAnnotations{Kinds: []string{"scrach"}}, want: "names none of the categories found"},
-		{known: dataset.KnownAnnotations{Places: []string{"masks"}}, want: "no masks or boxes of the images were found"},
-		{known: dataset.KnownAnnotations{None: true}, want: "are set aside"},
+		{known: survey.Annotations{Kinds: []string{"scratch"}}, drawn: true, want: "scratch (0) in 15 files, none in 1"},
+		{known: survey.Annotations{Kinds: []string{"scratch", "dent=7"}}, want: "a category is in no image"},
+		{known: survey.Annotations{Kinds: []string{"scrach"}}, want: "names none of the categories found"},
+		{known: survey.Annotations{Places: []string{"masks"}}, want: "no masks or boxes of the images were found"},
+		{known: survey.Annotations{None: true}, want: "are set aside"},
 		{method: methodLoDA, want: "are set aside, since --method loda"},
-		{method: methodLoDA, known: dataset.KnownAnnotations{Boxes: true}, want: "cannot apply"},
+		{method: methodLoDA, known: survey.Annotations{Boxes: true}, want: "cannot apply"},
 	} {
 		d, err := New(t.Context(), dir, Options{Epsilon: 8, Nominal: unsampled, Method: c.method, Known: &dataset.Known{Annotations: c.known}})
 		if err != nil {
@@ -89,12 +91,12 @@ func TestInitPublishesOnlyCommonKindsOfRegion(t *testing.T) {
 func TestOneUnitDecidesNoFoldersRole(t *testing.T) {
 	t.Parallel()
 	type folder struct{ images, masks string }
-	oneClass := dataset.Layout{Split: dataset.Splits{Train: "images"}, Paths: "**"}
-	noRegions := dataset.KnownAnnotations{Missing: "empty"}
+	oneClass := layout.Layout{Split: layout.Split{Train: "images"}, Paths: "**"}
+	noRegions := survey.Annotations{Missing: "empty"}
 	for name, c := range map[string]struct {
 		others  []folder
 		patient folder
-		layout  dataset.Layout
+		layout  layout.Layout
 		want    string
 		answer  dataset.Known
 	}{
@@ -102,8 +104,8 @@ func TestOneUnitDecidesNoFoldersRole(t *testing.T) {
 			"--unannotated empty", dataset.Known{Layout: oneClass, Annotations: noRegions}},
 		"the only masks of good": {[]folder{{"images/cut", "masks/cut"}, {"images/good", ""}}, folder{"images/good", "masks/good"}, oneClass,
 			"--unannotated empty", dataset.Known{Layout: oneClass, Annotations: noRegions}},
-		"the only masks of test": {[]folder{{"images/train", "masks/train"}, {"images/val", "masks/val"}, {"images/test", ""}}, folder{"images/test", "masks/test"}, dataset.Layout{},
-			"--test", dataset.Known{Layout: dataset.Layout{Split: dataset.Splits{Train: "images/train", Test: []string{"images/val"}}}}},
+		"the only masks of test": {[]folder{{"images/train", "masks/train"}, {"images/val", "masks/val"}, {"images/test", ""}}, folder{"images/test", "masks/test"}, layout.Layout{},
+			"--test", dataset.Known{Layout: layout.Layout{Split: layout.Split{Train: "images/train", Test: []string{"images/val"}}}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir, n := t.TempDir(), 0

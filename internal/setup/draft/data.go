@@ -9,7 +9,9 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/storage/disk"
@@ -20,7 +22,7 @@ var dataTemplate string
 
 // dataValues are what only the section data of the template names.
 type dataValues struct {
-	Layout       dataset.Layout
+	Layout       layout.Layout
 	Reading      []string // the layout in words
 	Units        dataset.Grouping
 	Grouped      bool   // by Units, or as the slices of volumes
@@ -28,7 +30,7 @@ type dataValues struct {
 	SkipChecks   []string
 	Manifest     string
 	UnitFallback string
-	Attributes   []dataset.LabelColumn
+	Attributes   []attributes.Column
 }
 
 func (d *draft) dataValues() dataValues {
@@ -57,8 +59,8 @@ func (d *draft) readOff() string {
 	return strings.Join(keys, ", ") + ",\n  # class_names, transform and, above, image"
 }
 
-// survey begins a draft with what a folder holds.
-func survey(dir string, o Options) (*draft, error) {
+// surveyData begins a draft with what a folder holds.
+func surveyData(dir string, o Options) (*draft, error) {
 	folder, err := disk.Abs(dir)
 	if err != nil {
 		return nil, err

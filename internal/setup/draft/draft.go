@@ -149,7 +149,7 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	if h, w := o.Resize[0], o.Resize[1]; o.Resize != [2]int{} && (min(h, w) < 1 || max(h, w) > maxResize) {
 		return nil, terminal.Usage(fmt.Errorf("--resize must have sides from 1 to %d, not %dx%d", maxResize, h, w))
 	}
-	d, err := survey(dir, o)
+	d, err := surveyData(dir, o)
 	if err != nil {
 		return nil, err
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/drawn"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/runplan"
@@ -84,7 +85,7 @@ func TestDraftsLoadAndFit(t *testing.T) {
 				writePNG(rt, filepath.Join(dir, class, fmt.Sprintf("%d.png", j)), h, w, rapid.Bool().Draw(rt, "rgb"), uint8(16*i+j))
 			}
 		}
-		d, err := survey(dir, Options{Epsilon: rapid.Float64Range(0.1, 50).Draw(rt, "ε"), Public: rapid.Bool().Draw(rt, "public"), Nominal: rapid.IntRange(1, 20).Draw(rt, "nominal")})
+		d, err := surveyData(dir, Options{Epsilon: rapid.Float64Range(0.1, 50).Draw(rt, "ε"), Public: rapid.Bool().Draw(rt, "public"), Nominal: rapid.IntRange(1, 20).Draw(rt, "nominal")})
 		if err != nil {
 			rt.Skip(err.Error()) // names that the survey refuses
 		}
@@ -166,7 +167,7 @@ func TestDraftTellsNoCounts(t *testing.T) {
 // draftOf is a draft up to its number of steps.
 func draftOf(t *testing.T, dir string, o Options) (*draft, *config.RunSpec) {
 	t.Helper()
-	d, err := survey(dir, o)
+	d, err := surveyData(dir, o)
 	must(t, err)
 	must(t, d.choose())
 	spec, err := d.parse()
@@ -432,7 +433,7 @@ func TestDraftsOfRealFolders(t *testing.T) {
 		"mnist":   {Kind: config.KindIdx, NominalSize: 60_000},
 		"cifar10": {Kind: config.KindStrip, NominalSize: 20_000},
 	} {
-		d, err := survey(filepath.Join(data, folder), Options{Epsilon: 8, Public: true})
+		d, err := surveyData(filepath.Join(data, folder), Options{Epsilon: 8, Public: true})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -476,10 +477,10 @@ func TestDraftPublishesNoNameUnasked(t *testing.T) {
 		known  dataset.Known
 		want   string // "": a config
 	}{
-		{"files", dataset.Known{Layout: dataset.Layout{Paths: "CLASS_*"}}, `they may tell of one person: "Schmidt" (1 image). Name each class`},
-		{"files", dataset.Known{Layout: dataset.Layout{Paths: "CLASS_*"}, Classes: []string{"cat", "dog"}}, ""},
+		{"files", dataset.Known{Layout: layout.Layout{Paths: "CLASS_*"}}, `they may tell of one person: "Schmidt" (1 image). Name each class`},
+		{"files", dataset.Known{Layout: layout.Layout{Paths: "CLASS_*"}, Classes: []string{"cat", "dog"}}, ""},
 		{"folders", dataset.Known{}, `so that they are left out: "Anna Schmidt", "notes 1961-04-12". Move`},
-		{"folders", dataset.Known{Layout: dataset.Layout{Ignore: []string{"Anna Schmidt", "notes 1961-04-12"}}}, ""},
+		{"folders", dataset.Known{Layout: layout.Layout{Ignore: []string{"Anna Schmidt", "notes 1961-04-12"}}}, ""},
 	} {
 		o := Options{Epsilon: 8, Nominal: unsampled, Known: &c.known}
 		d, err := New(t.Context(), filepath.Join(dir, c.folder), o)

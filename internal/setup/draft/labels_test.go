@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/survey"
 	"github.com/dploda/dploda/internal/inputs"
 )
 
@@ -29,7 +31,7 @@ func labelledFolder(t *testing.T) (dir string, label func(header string, cells f
 }
 
 func withLabels(columns ...string) Options {
-	return Options{Epsilon: 8, Nominal: 20, UnitColumn: "patient", Known: &dataset.Known{Labels: dataset.Labels{Columns: columns}}}
+	return Options{Epsilon: 8, Nominal: 20, UnitColumn: "patient", Known: &dataset.Known{Labels: survey.Labels{Columns: columns}}}
 }
 
 // Whatever one patient's cell holds, the labels are declared alike, or the owner is asked.
@@ -39,7 +41,7 @@ func TestOnePatientDecidesNoLabel(t *testing.T) {
 		for _, columns := range [][]string{{"x"}, {"dx", "x"}} {
 			declare := func(odd string) (string, error) {
 				label("x", func(p int) string { return map[bool]string{true: `"` + odd + `"`, false: usual[p%2]}[p == 0] })
-				d, err := survey(dir, withLabels(columns...))
+				d, err := surveyData(dir, withLabels(columns...))
 				if err != nil {
 					return "", err
 				}
@@ -62,7 +64,7 @@ func TestOnePatientSpellsNoMark(t *testing.T) {
 		return map[bool]string{true: "left lung", false: []string{"left_lung", ""}[p%2]}[p == 0]
 	})
 	o := withLabels("dx", "x")
-	o.Known.Labels.Declared = []dataset.LabelColumn{{Empty: "no"}}
+	o.Known.Labels.Declared = []attributes.Column{{Empty: "no"}}
 	refuses(t, dir, o, `"left lung" (1 unit)`)
 }
 
@@ -73,7 +75,7 @@ func TestLabelsThatCannotBePublished(t *testing.T) {
 		refuses(t, dir, withLabels("dx", column), want)
 	}
 	o := withLabels("dx", "ward")
-	o.Known.Labels.Declared = []dataset.LabelColumn{{Name: "ward", Values: []string{"east", "west"}}}
+	o.Known.Labels.Declared = []attributes.Column{{Name: "ward", Values: []string{"east", "west"}}}
 	d, err := New(t.Context(), dir, o)
 	must(t, err)
 	if strings.Contains(string(d.Content), "prison") || d.Found.Images != 120 {
@@ -91,7 +93,7 @@ func TestMostLabels(t *testing.T) {
 	o := withLabels("*")
 	refuses(t, dir, o, "at most 64 columns")
 	label(header, func(p int) string { return strings.Repeat([]string{"no,", "yes,"}[p%2], 63) })
-	o.Known.Labels.Declared = []dataset.LabelColumn{{Empty: "no", Uncertain: "yes", Other: "unknown"}}
+	o.Known.Labels.Declared = []attributes.Column{{Empty: "no", Uncertain: "yes", Other: "unknown"}}
 	d, err := New(t.Context(), dir, o)
 	must(t, err)
 	again, err := config.ParseRun("resolved", d.Spec.Resolved(), nil)
@@ -105,7 +107,7 @@ func TestMostLabels(t *testing.T) {
 func TestAttributesAreInTheFingerprint(t *testing.T) {
 	dir, label := labelledFolder(t)
 	data := config.Data{Kind: config.KindFolder, Folder: dir, Table: config.Table{File: "labels.csv", Image: "image", Label: "dx"},
-		Attributes: []dataset.LabelColumn{{Name: "x", Kind: "binary", Values: []string{"0", "1"}}}}
+		Attributes: []attributes.Column{{Name: "x", Kind: "binary", Values: []string{"0", "1"}}}}
 	reader := inputs.Reader{Kept: dataset.Kept{Folder: t.TempDir(), Room: func(string) (uint64, error) { return 1 << 40, nil }}}
 	hashes := map[[32]byte]bool{}
 	for _, cell := range []string{"0", "1", "", "1.0"} {

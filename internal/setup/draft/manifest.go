@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/inputs"
 )
@@ -26,7 +26,7 @@ func (d *draft) makeExact() error {
 	}
 	if !inputs.Source(data, d.found.Folder).NeedsManifest(g) {
 		if d.found.Table.File != "" {
-			d.found.Table.Match = dataset.MatchExact
+			d.found.Table.Match = layout.Exact
 		}
 		return nil
 	}

@@ -49,7 +49,7 @@ func TestEveryDraftLeavesRoomForFineTuning(t *testing.T) {
 	}{
 		{0.01, 0, 1, 1, 8}, {0.1, 0, 15_000, 500, 256}, {20, 0, 15_000, 2, 0}, {1000, 0, 1, 2, 0}, {20, 0.1, 1, 2, 0}, {8, 0, 1, 501, 64},
 	} {
-		d, err := survey(twoClasses(t), Options{Epsilon: c.epsilon, Delta: c.delta, Nominal: c.nominal, Size: c.size})
+		d, err := surveyData(twoClasses(t), Options{Epsilon: c.epsilon, Delta: c.delta, Nominal: c.nominal, Size: c.size})
 		must(t, err)
 		d.found.Classes = nil
 		for k := range c.classes {

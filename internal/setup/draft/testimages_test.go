@@ -18,7 +18,7 @@ func TestOneTestImageDoesNotChooseTheScore(t *testing.T) {
 	}
 	expect := func(scoreOn string, want bool) *draft {
 		t.Helper()
-		d, err := survey(dir, o)
+		d, err := surveyData(dir, o)
 		must(t, err)
 		d.ScoreOn = scoreOn
 		must(t, d.choose())

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/model/pretrained"
 )
 
@@ -59,7 +60,7 @@ func TestOnePatientIsNotSeenInTheSettings(t *testing.T) {
 	for i := range 12 {
 		writePNG(t, filepath.Join(dir, "kaposi", "p100", fmt.Sprint(i, ".png")), 8, 16, true, uint8(i))
 	}
-	o := Options{Epsilon: 8, Nominal: unsampled, UnitFolder: 1, Known: &dataset.Known{Layout: dataset.Layout{Paths: "CLASS/*/*"}}}
+	o := Options{Epsilon: 8, Nominal: unsampled, UnitFolder: 1, Known: &dataset.Known{Layout: layout.Layout{Paths: "CLASS/*/*"}}}
 	refuses(t, dir, o, `"kaposi" (1 unit)`)
 	o.Known.Classes = []string{"ill", "well", "kaposi"}
 	d, err := New(t.Context(), dir, o)

@@ -1,0 +1,164 @@
+package survey
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+
+	"github.com/dploda/dploda/internal/data/datadir"
+	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/table"
+	"github.com/dploda/dploda/internal/display/terminal"
+)
+
+// Grouping is the unit of each file of a listing.
+type Grouping struct {
+	Units    []int
+	Declared bool
+}
+
+// People tells of tables and folders that seem to name people whose images lie in several units.
+func People(y layout.Layout, dir string, l *layout.Listing, g Grouping) []string {
+	if remarks := g.peopleInTables(y, dir, l); remarks != nil {
+		return remarks
+	}
+	return g.peopleInFolders(l, y.Table.Folder)
+}
+
+// divided names two files of one person and two units, given each file's person or "". It is "" if there are none.
+func (g Grouping) divided(l *layout.Listing, people []string) string {
+	first := map[string]int{}
+	for i, person := range people {
+		if other, ok := first[person]; !ok {
+			first[person] = i
+		} else if person != "" && g.Units[other] != g.Units[i] {
+			example := l.Images[other].Path + " and " + l.Images[i].Path
+			if g.Declared {
+				example += ", which are of two declared units"
+			}
+			return example
+		}
+	}
+	return ""
+}
+
+// partOfAPerson needs its ending: a column "lesion" may hold classes.
+var partOfAPerson = regexp.MustCompile(`^(lesion|study|series|slide|exam|visit|specimen|accession|user|writer)(instance)?(u?id|no|nr|number)$`)
+
+func isUnitColumn(name string) bool {
+	return personCell.MatchString(plain(name)) || partOfAPerson.MatchString(plain(name))
+}
+
+// cellsOf are those of a column, up to the first malformed row.
+func cellsOf(t *table.Table, column int) (cells []string) {
+	for row, err := range t.Rows {
+		if err != nil {
+			break
+		}
+		cells = append(cells, row.Cells[column])
+	}
+	return cells
+}
+
+func (g Grouping) peopleInTables(y layout.Layout, dir string, l *layout.Listing) (remarks []string) {
+	t, err := layout.Open(y, dir)
+	if err != nil {
+		return nil // it was listed before
+	}
+	defer t.Close()
+	paths, told := layout.Paths(l.Images), map[string]bool{}
+	for i := range paths {
+		paths[i] = path.Join(l.Root, paths[i])
+	}
+	tables := slices.DeleteFunc(tablesOf(t.ReadableFiles()), func(file string) bool {
+		return y.Reads(file) || !datadir.IsTable(file) && !slices.Contains([]string{".json", ".parquet"}, path.Ext(file))
+	})
+	specs := []layout.Table{y.Table}
+	for _, file := range tables[:min(len(tables), maxTables)] {
+		specs = append(specs, layout.Table{File: file})
+	}
+	for _, spec := range specs {
+		y.Table = spec
+		rows, err := y.OpenLabels(t)
+		y.Join = nil // they belong to the first
+		if err != nil {
+			continue
+		}
+		for column, name := range rows.Columns {
+			if !isUnitColumn(name) || name == spec.Label || told[name] {
+				continue
+			}
+			if example := g.divided(l, valuesOfImages(rows, spec, column, paths)); example != "" {
+				told[name] = true
+				remarks = append(remarks, fmt.Sprintf("%s has a column %q, in which several images have the same value, such as %s: if that is one person, say so with data.units: %[1]s and data.unit_column: %[2]s "+
+					"(--units %[4]s --unit-column %[5]s of 'dploda init'); the promise then covers a person, and data.nominal_size counts persons", spec.File, name, example, terminal.Quote(spec.File), terminal.Quote(name)))
+			}
+		}
+	}
+	return remarks
+}
+
+// valuesOfImages is each image's value in a column, or "".
+func valuesOfImages(rows *table.Table, spec layout.Table, column int, paths []string) []string {
+	m, image := layout.NewMatcher(paths, nil), rows.Column(spec.Image)
+	if spec.Image == "" {
+		image, _ = layout.ImageColumn(rows, m, column)
+	}
+	if image < 0 {
+		return nil
+	}
+	values, cells := make([]string, len(paths)), cellsOf(rows, column)
+	take := func(row, image int) {
+		if !table.Missing(cells[row]) {
+			values[image] = table.ClassName(cells[row])
+		}
+	}
+	if spec.Folder > 0 {
+		layout.NewFolders(paths, spec.Folder).Match(cellsOf(rows, image), take)
+	} else {
+		m.Match(cellsOf(rows, image), spec.Match, func(row int, images []int, _ bool) { take(row, images[0]) })
+	}
+	return values
+}
+
+// peopleInFolders speaks of the highest level whose folders are called like people, or have a row each.
+func (g Grouping) peopleInFolders(l *layout.Listing, withRows int) (remarks []string) {
+	classes := map[string]bool{}
+	for _, name := range l.Classes {
+		classes[name] = true
+	}
+	for level, more := 1, true; more; level++ {
+		people, candidate, within := make([]string, len(l.Images)), map[string]bool{".": false}, 0
+		var names []string
+		for i, f := range l.Images {
+			folder := layout.Above(f.Path, level)
+			name := path.Base(folder)
+			if _, seen := candidate[name]; !seen {
+				if candidate[name] = !classes[name] && !layout.IsPart(name) && !collectionName.MatchString(name) && !dayName.MatchString(name); candidate[name] {
+					names = append(names, name)
+				}
+			}
+			if candidate[name] {
+				people[i], within = folder, within+1
+			}
+		}
+		more = len(candidate) > 1
+		likely := level == withRows || ArePeople(names, within) || !g.Declared && haveLongNumbers(names)
+		if example := g.divided(l, people); example != "" && likely && len(names) > 1 && 2*within > len(people) {
+			remarks = []string{fmt.Sprintf("the folders suggest %d people or objects with several images each, such as %s: a person is then protected less than ε says; "+
+				"data.unit_folder: %d (--unit-folder %[3]d of 'dploda init') makes such a folder the unit, and data.nominal_size then counts units", len(names), example, level)}
+		}
+	}
+	return remarks
+}
+
+var (
+	dayName    = regexp.MustCompile(`^(19|20)\d\d([-_]?[01]\d[-_]?[0-3]\d)?$`)
+	longNumber = regexp.MustCompile(`\d{3}`)
+)
+
+// haveLongNumbers reports whether there are more than a few names, and most hold an identifier.
+func haveLongNumbers(names []string) bool {
+	return len(names) > 4 && 2*len(slices.DeleteFunc(slices.Clone(names), longNumber.MatchString)) < len(names)
+}

@@ -1,0 +1,224 @@
+package survey
+
+import (
+	"cmp"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/dploda/dploda/internal/data/archive"
+	"github.com/dploda/dploda/internal/data/datadir"
+	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/display/terminal"
+)
+
+// unusedFiles is what lies in a data folder and a layout does not read.
+type unusedFiles struct {
+	folders          map[string]int // the images in each, with those below it
+	loose            []string       // images beside the class folders
+	tables, archives []string
+}
+
+func unusedOf(y layout.Layout, all []datadir.File) unusedFiles {
+	u, s := unusedFiles{folders: map[string]int{}}, y.Split
+	train := path.Clean(s.Train)
+	for _, f := range all {
+		dir := path.Dir(f.Path)
+		switch image := datadir.MayBeImage(f.Path); {
+		case archive.IsArchive(f.Path) && !y.Reads(f.Path) && !strings.EqualFold(path.Ext(f.Path), ".parquet"), !image && archive.RemedyFor(f.Path) != "":
+			u.archives = append(u.archives, f.Path)
+		case !image || s.HeldOut(dir):
+		case dir == "." && train != ".", dir == train && y.Table.File == "" && y.Paths == "":
+			u.loose = append(u.loose, f.Path)
+		case !s.Trains(dir):
+			for above := path.Dir(dir); above != "." && !strings.HasPrefix(train, above+"/"); above = path.Dir(dir) {
+				dir = above
+			}
+			u.folders[dir]++
+		}
+	}
+	for _, file := range tablesOf(all) {
+		read := y.Reads(file) || slices.Contains(s.TestTables, file) || s.HeldOut(path.Dir(file))
+		if !read && !datadir.IsBoilerplate(file) {
+			u.tables = append(u.tables, file)
+		}
+	}
+	return u
+}
+
+// folderList names the folders that are called after held-out images, or the others.
+func (u unusedFiles) folderList(heldOut bool) (first, list string) {
+	var parts []string
+	for _, name := range slices.Sorted(maps.Keys(u.folders)) {
+		if layout.IsHeldOut(path.Base(name)) == heldOut {
+			first = cmp.Or(first, name)
+			parts = append(parts, fmt.Sprintf("%q (%s)", name, terminal.Count(u.folders[name], "image")))
+		}
+	}
+	return first, layout.Joined(parts)
+}
+
+// remarks name the loose images, the archives and what more is given.
+func (u unusedFiles) remarks(more ...string) []string {
+	if n := len(u.loose); n > 0 {
+		more = append(more, fmt.Sprintf("%s outside the folders that are read, such as %s", terminal.Count(n, "file"), u.loose[0]))
+	}
+	more = slices.DeleteFunc(append(more, layout.Joined(u.archives)), func(part string) bool { return part == "" })
+	if len(more) == 0 {
+		return nil
+	}
+	return []string{"not used: " + strings.Join(more, "; ")}
+}
+
+// nameUnused names all that the proposal does not read. It asks where that may be images to train
+// on, or the labels of images that are all of one class.
+func (p *Proposal) nameUnused(t datadir.Dir, all []datadir.File, known layout.Layout) {
+	u := unusedOf(p.Layout, all)
+	first, folders := u.folderList(false)
+	if folders != "" && known.Split.Train == "" {
+		p.ask("only %q is trained on, and not %s: say --ignore %s (data.ignore) if that is right, or with --train (data.split.train) which folder is meant; --train . with --paths reads several",
+			p.Layout.Split.Train, folders, terminal.Quote(path.Base(first)))
+		folders = ""
+	}
+	if len(p.Classes) == 1 && p.Layout.Table.File == "" { // the labels may be among what the proposal ignores
+		t.Ignore = known.Ignore
+		u.tables = unusedOf(p.Layout, t.ReadableFiles()).tables
+	}
+	u.tables = slices.DeleteFunc(p.labelTables(u.tables), func(file string) bool {
+		return file == path.Clean(p.given.UnitFile) || p.annotated != nil && p.annotated.claimed[file]
+	})
+	if len(u.tables) > 0 && len(p.Classes) == 1 && p.Layout.Table.File == "" && len(p.Questions) == 0 {
+		p.ask("all images are of the one class %q, and no labels were understood in %s: save them as a table with the columns image and label, or say --paths '*/*' (data.paths) if there is one class%s",
+			p.Classes[0], layout.Joined(u.tables), map[bool]string{true: "; either way, " + ComeWithout}[p.unknownNotes != ""])
+		u.tables = nil
+	}
+	_, heldOut := u.folderList(true)
+	p.Remarks = append(p.Remarks, u.remarks(folders, heldOut, layout.Joined(u.tables))...)
+	if mounted, ok := t.FS.(archive.FS); ok && mounted.Recoded != "" {
+		p.Remarks = append(p.Remarks, fmt.Sprintf("names in a zip file are not UTF-8, and are read in code page 850, such as %s: if that looks wrong, unpack the archive", mounted.Recoded))
+	}
+}
+
+// withoutEffect names what the owner has said of files that are not there.
+func withoutEffect(t datadir.Dir, known layout.Layout) (remarks []string) {
+	if mounted, ok := t.FS.(archive.FS); ok { // it does not hold what is ignored
+		if known.Archives != "" && len(mounted.Archives) == 0 {
+			return []string{"--archives has no effect, since there is no archive"}
+		}
+		return nil
+	}
+	if len(known.Ignore) == 0 {
+		return nil
+	}
+	t.Ignore = nil
+	all := t.ReadableFiles()
+	for _, pattern := range known.Ignore {
+		t.Ignore = []string{pattern}
+		if _, err := fs.Stat(t, pattern); err != nil && !slices.ContainsFunc(all, func(f datadir.File) bool { return slices.ContainsFunc(strings.Split(f.Path, "/"), t.Ignores) }) {
+			remarks = append(remarks, fmt.Sprintf("--ignore %s has no effect, since no file or folder is called so", terminal.Quote(pattern)))
+		}
+	}
+	return remarks
+}
+
+// Unused tells the owner of a run which images it does not read, and of rows that it reads though
+// their table holds them out.
+func Unused(y layout.Layout, dir string) (remarks []string) {
+	t, err := layout.Open(y, dir)
+	if err != nil {
+		return nil // the run has read it
+	}
+	defer t.Close()
+	all, _ := t.Files() // what cannot be listed was not read either
+	y.Split = layout.SplitOf(t, y, slices.DeleteFunc(slices.Clone(all), func(f datadir.File) bool { return !datadir.MayBeImage(f.Path) }))
+	u := unusedOf(y, all)
+	_, folders := u.folderList(false)
+	remarks = u.remarks(folders)
+	if y.Table.File == "" || y.Split.TestColumn != "" {
+		return remarks
+	}
+	if len(y.Split.Test) > 0 {
+		return append(remarks, "held out, and not trained on: the images in "+layout.Joined(layout.Quoted(y.Split.Test)))
+	}
+	if rows, err := y.OpenLabels(t); err == nil {
+		if facts, err := countValues(rows); err == nil {
+			facts.joins = y.Join
+			if column, values := facts.splitColumn(y.Table.Label); values != nil {
+				remarks = append(remarks, fmt.Sprintf("images are trained on that %s marks %s in its column %q: hold them out with data.split.test_column and test_values",
+					y.Table.File, layout.Joined(layout.Quoted(values)), facts.columns[column].name))
+			}
+		}
+	}
+	return remarks
+}
+
+// Doubts are what its names say against the way in which a folder is read.
+func Doubts(l *layout.Listing) (all []string) {
+	s := shapeOf(layout.Paths(l.Images))
+	if names := s.names(); len(names) > 1 && s.generic() && slices.Contains(l.Classes, names[0]) {
+		all = append(all, fmt.Sprintf("the classes %s are called like parts of a collection: if they are, 'dploda init' finds the classes, or says where it looks for them", layout.Joined(layout.Quoted(names))))
+	}
+	if masks, _ := masksOf(l.Images); len(masks) > 0 {
+		all = append(all, fmt.Sprintf("masks seem to lie among the images, %s, and are trained on: leave them out with data.ignore", layout.Joined(layout.Quoted(masks))))
+	}
+	return all
+}
+
+// inventory says what lies in a folder, by the endings: "36 .tif files and 1 .txt file".
+func inventory(files []datadir.File) string {
+	counts := map[string]int{}
+	for _, f := range files {
+		counts[strings.ToLower(lastEnding.FindString(f.Path))]++
+	}
+	var parts []string
+	for _, ending := range slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
+		return cmp.Or(counts[b]-counts[a], strings.Compare(a, b))
+	}) {
+		if ending == "" {
+			parts = append(parts, terminal.Count(counts[""], "file")+" without an ending")
+		} else {
+			parts = append(parts, terminal.Count(counts[ending], ending+" file"))
+		}
+	}
+	if parts == nil {
+		return "it is empty"
+	}
+	has := "it has " + layout.Joined(parts)
+	for _, f := range files {
+		if remedy := archive.RemedyFor(f.Path); remedy != "" {
+			return has + "; " + remedy
+		}
+	}
+	return has
+}
+
+var lastEnding = regexp.MustCompile(`(\.[a-z]+\.gz|\.[^./]*)$`)
+
+// Copies tells of files whose names show them to be versions of one photograph.
+func Copies(images []string) []string {
+	first := map[string]string{}
+	n, example := 0, ""
+	for _, at := range images {
+		stem := layout.Stem(path.Base(at))
+		original := path.Join(path.Dir(at), copyMark.ReplaceAllString(stem, ""))
+		other, ok := first[original]
+		if !ok {
+			first[original] = at
+		} else if copyMark.MatchString(stem) || copyMark.MatchString(layout.Stem(path.Base(other))) {
+			n++
+			example = cmp.Or(example, other+" and "+at)
+		}
+	}
+	if n == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s called like an augmented copy of another, such as %s: each is protected on its own, and the photograph less than ε says; remove the copies, or make them one unit with data.units",
+		terminal.Count(n, "image"), example)}
+}
+
+// copyMark is what Roboflow, Augmentor, file managers and people's scripts add to a name.
+var copyMark = regexp.MustCompile(`(?i)\.rf\.[0-9a-f]{32}$|_[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$|^(aug|augmented|copy of)[-_ ](\d+_)?|([-_ .]+(aug|augmented|copy|kopie|[hv]?flip(ped)?(_?(lr|ud|[hv]))?|mirror(ed)?|rot|rotated?|blur(red)?|noisy?|zoom(ed)?|bright(ness)?)[-_ (]*\d*\)?)+$`)
