@@ -21,12 +21,11 @@ finetune:
   learning_rate: 0.015
   final_learning_rate: 0.002
   ema: 0.93
-  time_range: [0.15, 1]
+  time_range: [0, 0.51]
 sample:
   images: 300
   sampler: ddpm
-  steps: 20
-  guidance: 1
+  steps: 3
 evaluate:
   hold_out: 0
   choose: last
