@@ -1,5 +1,5 @@
 # The default method, as this command writes it. Run init on your own images, so that the settings fit them:
-#   dploda init pictures --nominal-size 5000
+#   dploda init pictures --nominal-size 5000 --encoder none
 # 'dploda plan FILE' forecasts this run, and 'dploda run FILE' starts or resumes it.
 name: "pictures"
 # The synthetic images have the base's size, 32x32 pixels; 'dploda init --size' sets another.
@@ -30,7 +30,7 @@ data:
     max_stretch: 25 # An image is stretched instead, if this percentage is enough.
   # unusable: leave_out # Without this key, a file that cannot be read stops the run.
 sample:
-  images: 20000 # More synthetic images cost time but no privacy.
+  images: 2000 # More synthetic images cost time but no privacy.
 
 # ---- The values below this line are tuned for those above. You need not change them. ----
 

@@ -44,7 +44,7 @@ finetune:
   ema: 0.986
   time_range: [0, 0.37]
 sample:
-  images: 20000
+  images: 2000
   sampler: ddpm
   steps: 2
   autoguidance: true

@@ -147,8 +147,10 @@ def call(program: str, folder: pathlib.Path, *words: object, **env: str) -> None
 def synthesize(side: Side, case: Case, seed: int, images: int, data: pathlib.Path, folder: pathlib.Path) -> float:
     """Runs init's config without its own classifier and score. Returns the processor seconds of the run."""
     variables = dict(word.split("=", 1) for word in side.words if not word.startswith("-"))
-    flags = [word for word in side.words if word.startswith("-")] + ["--unit-pattern=UNIT_*"] * case.patients + ["--hours=1"] * case.encoder
-    call(side.program, folder, "init", data, "--public", "--epsilon", case.epsilon, "--delta", 1e-5, *["--size", case.side] * (case.side > 32), *flags)
+    flags = [word for word in side.words if word.startswith("-")] + ["--unit-pattern=UNIT_*"] * case.patients
+    if not any(flag.startswith(("--hours", "--encoder")) for flag in flags):
+        flags += ["--encoder", "hf:facebook/dinov2-small" if case.encoder else "none"]
+    call(side.program, folder, "init", data, "--public", "--epsilon", case.epsilon, "--delta", 1e-5, "--size", max(case.side, 32), *flags)
     config = yaml.safe_load((folder / "run.yaml").read_text())
     config.pop("score", None)
     config["evaluate"], config["sample"]["images"] = {"classifiers": []}, images

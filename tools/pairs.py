@@ -24,14 +24,14 @@ class Row(NamedTuple):
     units: int
     figure: str
     epsilon: float = 10
-    flags: tuple[str, ...] = suite.an_hour(128)
+    flags: tuple[str, ...] = ()
 
 
 ROWS = {
     "polyps": Row("polyps", "polyps", 800, "dice"),
     "polyps-epsilon3": Row("polyps", "polyps at ε = 3", 800, "dice", 3),
-    "polyps-default": Row("polyps", "polyps without the encoder", 800, "dice", flags=("--size", "128")),
-    "lgg": Row("lgg", "gliomas, by patient", 87, "pooled", flags=(*suite.an_hour(128), "--units", "train/units.csv", "--unit-column", "patient_id", "--score-on", "held-out")),
+    "polyps-default": Row("polyps", "polyps without the encoder", 800, "dice", flags=("--encoder", "none")),
+    "lgg": Row("lgg", "gliomas, by patient", 87, "pooled", flags=("--units", "train/units.csv", "--unit-column", "patient_id", "--score-on", "held-out")),
     "neu": Row("neu", "steel defects, with boxes", 1440, "ap"),
 }
 

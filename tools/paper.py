@@ -85,7 +85,7 @@ def direct(program: str, cell: Cell, data: pathlib.Path, names: list[str], folde
 
 
 def generated(program: str, cell: Cell, data: pathlib.Path, side: int, folder: pathlib.Path) -> dict[str, Any]:
-    row = suite.Row(cell.collection, "", max(cell.sizes), cell.epsilon, ("--hours", "1") * (cell.method == "encoder"))
+    row = suite.Row(cell.collection, "", max(cell.sizes), cell.epsilon, ("--encoder", "none") * (cell.method != "encoder"))
     settings = suite.run(program, row, data, folder)
     (x, y, _), names = judge.synthetic(folder / "run/share", side, row.images)
     report = json.loads((folder / "run/share/report.json").read_text())

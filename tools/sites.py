@@ -28,7 +28,7 @@ class Row(NamedTuple):
     collection: str
     title: str
     sites: int  # at random; 0: by slide; 1: a pooled run
-    flags: tuple[str, ...] = ()
+    flags: tuple[str, ...] = suite.THUMBNAILS
     runs: int = 3
     images: int = 1280
     separate: bool = False  # each site runs alone, and their images are put together
@@ -39,9 +39,9 @@ ROWS = {
     "histology-separate": Row("histology", "the same sites in separate runs", 0, runs=1, separate=True),
     "brain": Row("brain", "brain MRI, 5 random sites", 5, runs=6),
     "brain-separate": Row("brain", "the same sites in separate runs", 5, runs=1, separate=True),
-    "brain-all-trusted": Row("brain", "the same with all 5 trusted", 5, ("--trusted", "5")),
+    "brain-all-trusted": Row("brain", "the same with all 5 trusted", 5, (*suite.THUMBNAILS, "--trusted", "5")),
     "brain-pooled": Row("brain", "the same images in a run of one site", 1),
-    "polyps": Row("polyps", "polyps, 4 random sites", 4, ("--size", "128", "--encoder", "hf:facebook/dinov2-small", "--set", "guide.encoder_steps=48"), images=512),
+    "polyps": Row("polyps", "polyps, 4 random sites", 4, (), images=512),
 }
 
 
@@ -109,7 +109,7 @@ def run_jointly(program: str, row: Row, sizes: dict[pathlib.Path, int]) -> None:
 
 
 def run_alone(program: str, site: pathlib.Path, size: int, *data: object) -> None:
-    suite.call(program, site, "init", *data, "--name", "alone", "--nominal-size", size, *BUDGET)
+    suite.call(program, site, "init", *data, "--name", "alone", "--nominal-size", size, *BUDGET, *suite.THUMBNAILS)
     suite.call(program, site, "domain", "register", "alone", *BUDGET)
     suite.call(program, site, "run", "run.yaml", "--out", "run", "--page", "off", DPLODA_SAMPLE_IMAGES="80")
 

@@ -29,6 +29,7 @@ from safetensors.torch import load_file, save_file
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 RECORDS = ROOT / "docs/results/suite"
 PARTS = ("adapters", "network", "guide", "mixture")
+THUMBNAILS = ("--size", "32", "--encoder", "none")
 
 
 @dataclasses.dataclass
@@ -37,15 +38,11 @@ class Row:
     title: str
     images: int = 2000
     epsilon: float = 10
-    flags: tuple[str, ...] = ()
+    flags: tuple[str, ...] = THUMBNAILS
     patients: bool = False  # a file's name begins with its patient and _
     without: tuple[str, ...] = ()  # the parts that are left out in turn
     repeats: int = 0  # further runs, which show the spread
     picture: str = ""  # "synthetic", or "both" where real images may be shown too
-
-
-def an_hour(size: int) -> tuple[str, ...]:
-    return ("--size", str(size), "--hours", "1")
 
 
 WBCATT = (
@@ -62,10 +59,10 @@ ROWS = {
     "malaria-patients": Row("malaria", "malaria cells, by patient", patients=True),
     "histology": Row("histology", "histology"),
     "histology-epsilon1": Row("histology", "histology at ε = 1", epsilon=1, repeats=2),
-    "brain400": Row("brain400", "brain MRI at ε = 8", 256, 8, an_hour(128), picture="synthetic"),
-    "cifar10-tenth-encoder": Row("cifar10-tenth", "a tenth of CIFAR-10 at ε = 1", 320, 1, an_hour(32)),
-    "flowers128": Row("flowers", "flowers", 160, flags=(*an_hour(128), "--fill"), picture="synthetic"),
-    "wbcatt": Row("wbcatt", "white blood cells with 12 labels", 1024, flags=tuple(f"--label={c}" for c in WBCATT)),
+    "brain400": Row("brain400", "brain MRI at ε = 8", 256, 8, (), picture="synthetic"),
+    "cifar10-tenth-encoder": Row("cifar10-tenth", "a tenth of CIFAR-10 at ε = 1", 320, 1, ()),
+    "flowers128": Row("flowers", "flowers", 160, flags=("--fill",), picture="synthetic"),
+    "wbcatt": Row("wbcatt", "white blood cells with 12 labels", 1024, flags=(*THUMBNAILS, *(f"--label={c}" for c in WBCATT))),
 }
 
 

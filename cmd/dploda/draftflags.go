@@ -48,11 +48,11 @@ func (f *draftFlags) registerMethod(cmd *cobra.Command) {
 	flags.Float64Var(&f.Epsilon, "epsilon", 8, "the privacy budget ε that the run spends: 1 is strong, and 10 is weak")
 	flags.Float64Var(&f.Delta, "delta", 0, "δ of the run (default: a power of ten well below one over the number of images)")
 	flags.StringVar(&f.Base, "base", "", "a base to fine-tune: a folder, builtin:NAME or hf:OWNER/NAME (default builtin:general)")
-	flags.Float64Var(&f.Hours, "hours", 0, "how long the run should take on this machine. Given enough time, it uses a pre-trained encoder, and downloads hf:facebook/dinov2-small; given much more, also the base hf:google/ddpm-cifar10-32 unless --base names another")
-	flags.StringVar(&f.Encoder, "encoder", "", "the pre-trained DINOv2 that steers the images: a folder, hf:OWNER/NAME, or none (guide.encoder; default: downloaded if --hours or a GPU leave time for it)")
+	flags.Float64Var(&f.Hours, "hours", 0, "how long the run should take on this machine. Less than the default needs gives fewer steps and images, or no encoder; more gives more images and, without the encoder, the base hf:google/ddpm-cifar10-32 unless --base names another")
+	flags.StringVar(&f.Encoder, "encoder", "", "the pre-trained DINOv2 that steers the images: a folder, hf:OWNER/NAME, or none (guide.encoder; default: hf:facebook/dinov2-small, a download of 88 MB, for colour images from 28 pixels and grey ones from 48)")
 	flags.IntVar(&f.Gradients, "gradients", 0, "how many per-example gradients fine-tuning may take, at least 5000, in the place of --hours; downloads hf:google/ddpm-cifar10-32 unless --base names another")
 	flags.StringVar(&f.Method, "method", "", "loda writes DP-LoDA as published: adapters alone, which draw from pure noise, with no download (default: DP-LoDA with the mixture and the guide)")
-	flags.IntVar(&f.Size, "size", 0, "longer side of the synthetic images, at most 256 pixels (default: that of the base, the public model that is fine-tuned)")
+	flags.IntVar(&f.Size, "size", 0, "longer side of the synthetic images, at most 256 pixels (default: that of the real ones, up to 128)")
 	flags.StringVar(&f.Channels, "channels", "", "declare the synthetic images grey or rgb (default: read off the images)")
 	flags.Func("resize", "declare the `HEIGHTxWIDTH` into which images are scaled, in the place of --size (data.transform.resize)", func(size string) error {
 		if _, err := fmt.Sscanf(size+"\n", "%dx%d\n", &f.Resize[0], &f.Resize[1]); err != nil {
@@ -96,8 +96,8 @@ func (f *draftFlags) newDraft(cmd *cobra.Command, folder string) (_ *draft.Draft
 	if err := resolveEncoder(cmd, o); err != nil {
 		return nil, err
 	}
-	if o.Hours > 0 || o.Encoder != "" || o.Size > 0 || o.Resize != [2]int{} { // else nothing is timed
-		o.GPU = useRunsDevice(cmd)
+	if o.Hours > 0 { // else nothing is timed
+		useRunsDevice(cmd)
 	}
 	o.Hub, o.Beside = baseHub{cmd}, filepath.Dir(f.out)
 	o.ContactSheet = strings.TrimSuffix(f.out, filepath.Ext(f.out)) + ".private.png"

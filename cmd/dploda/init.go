@@ -23,6 +23,9 @@ func newInit() *cobra.Command {
 writes a config for 'dploda run'. It spends no privacy budget. What it prints is for the owner of
 the images alone; the config holds no count but --nominal-size.
 
+Images keep their size up to 128 pixels. Unless they are very small, a pre-trained encoder steers
+the synthetic ones, and init downloads it.
+
 ε protects one unit, which by default is one image. If a person has several images, say which belong
 together, such as with --unit-folder. init stops where a setting would reveal a few units, and where
 a run would waste its budget.
@@ -66,9 +69,9 @@ for stopped runs.`,
 	return cmd
 }
 
-// useRunsDevice makes init time the device that a run would take, and reports whether that is a GPU. A config may be
+// useRunsDevice makes init time the device that a run would take. A config may be
 // for other machines, so a device that is missing here is no error.
-func useRunsDevice(cmd *cobra.Command) bool {
+func useRunsDevice(cmd *cobra.Command) {
 	c, err := choice.Parse(os.Getenv(choice.Variable))
 	var d *choice.Device
 	if err == nil {
@@ -76,10 +79,9 @@ func useRunsDevice(cmd *cobra.Command) bool {
 	}
 	if err != nil {
 		fmt.Fprintf(cmd.ErrOrStderr(), "note: times are those of the processor, since %s names no device of this machine: %v\n", choice.Variable, err)
-		return false
+		return
 	}
 	choice.Use(d)
-	return d.Beside()
 }
 
 // baseHub downloads a base or the guide's encoder with a progress bar.

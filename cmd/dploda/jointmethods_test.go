@@ -47,8 +47,8 @@ func labelledPatients(h hospital) []string {
 func maskedImages(h hospital) []string {
 	writeTintedClasses(h.t, h.path("drawn"), 300)
 	for i := range 300 {
-		mask := image.NewGray(image.Rect(0, 0, 40, 40))
-		draw.Draw(mask, image.Rect(8, 8, 20+i%9, 20+i%11), image.NewUniform(color.White), image.Point{}, draw.Src)
+		mask := image.NewGray(image.Rect(0, 0, 24, 24))
+		draw.Draw(mask, image.Rect(4, 4, 12+i%9, 12+i%11), image.NewUniform(color.White), image.Point{}, draw.Src)
 		var file bytes.Buffer
 		if err := png.Encode(&file, mask); err != nil {
 			h.t.Fatal(err)

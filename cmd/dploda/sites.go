@@ -92,6 +92,7 @@ func (p *proposing) begin(cmd *cobra.Command) (err error) {
 // survey reads the site's images as init does, and makes its proposal. host is nil at the host.
 func (p *proposing) survey(cmd *cobra.Command, folder string, host *lobby.Proposal) (err error) {
 	p.Options.Proposal = true
+	p.Guest = host != nil
 	if p.draft, err = p.newDraft(cmd, folder); err != nil {
 		return err
 	}

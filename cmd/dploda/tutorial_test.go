@@ -75,7 +75,7 @@ func TestTutorial(t *testing.T) {
 	}
 }
 
-// writeTintedClasses writes noisy images of 40x40 pixels, a red class and a green one.
+// writeTintedClasses writes noisy images, a red class and a green one. At 24x24 pixels, init downloads no encoder.
 func writeTintedClasses(t *testing.T, folder string, perClass int) {
 	t.Helper()
 	random := rand.New(rand.NewPCG(1, 2))
@@ -84,7 +84,7 @@ func writeTintedClasses(t *testing.T, folder string, perClass int) {
 			t.Fatal(err)
 		}
 		for i := range perClass {
-			m := image.NewRGBA(image.Rect(0, 0, 40, 40))
+			m := image.NewRGBA(image.Rect(0, 0, 24, 24))
 			for p := range m.Pix {
 				switch p % 4 {
 				case 3:

@@ -331,6 +331,9 @@ func (r *Report) SharedSummary(runDir string) string {
 	if h := r.History; h != nil && h.Survived() != "" {
 		line("survived", "%s", h.Survived())
 	}
+	if !r.Direct && r.Failure == nil {
+		line("more images, at no ε", "dploda sample --run %s --n 10000 --out more", terminal.Quote(runDir))
+	}
 	line("to share", "%s", runDir+"/share")
 	if f := r.Frechet; f != nil {
 		line("Fréchet distance", "%.4g, of real images %.4g, in the features of %s", f.Distance, f.RealDistance, f.Features)

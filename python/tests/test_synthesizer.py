@@ -64,7 +64,7 @@ class Encoders(Case):
     def test_fit_stops_if_the_encoder_cannot_be_downloaded(self) -> None:
         synth = dploda.Synthesizer("cells", state=self.work / "state", epsilon=8, nominal_size=100, class_names=NAMES)
         with mock.patch.dict(os.environ, HF_HUB_OFFLINE="1", HF_HUB_CACHE=str(self.work)), self.assertRaisesRegex(dploda.Error, "encoder=FOLDER"):
-            synth.fit(IMAGES, LABELS, size=64, hours=1000)
+            synth.fit(IMAGES, LABELS, size=64)
         self.assertEqual(synth.budget().fraction_left, 1)
 
     def test_every_way_to_name_a_folder_reaches_init(self) -> None:

@@ -27,13 +27,15 @@ func (c cost) hours(a allocation) float64 {
 }
 
 const (
-	// The most steps with the encoder that hours buy. Source: trials on the sets of tools/suite.py.
-	maxEncoderSteps = 48
+	// The steps with the encoder that an image takes, unless --hours are too few. Source: trials on the sets of tools/suite.py.
+	usualEncoderSteps = 48
+	// The synthetic images of a run with a guide, and the most that --hours buy. Source: the curves of tools/paper.py.
+	usualImages, maxImages = 2000, 40_000
 	// The fewest synthetic images that are worth the encoder. Source: trials on the sets of tools/suite.py.
 	minEncodedImages = 1000
 )
 
-// priorities are the allocations that growing hours pass through, from a tenth of the default one to the full chain.
+// priorities are the allocations that growing hours pass through, from a tenth of the plain run to the full chain.
 // bound keeps a number of images within the run's limits. Nothing falls from one to the next, except the
 // images where the encoder begins.
 func priorities(usual allocation, full chain, guided bool, minEncoderSteps int, bound func(images int) int) []allocation {
@@ -46,17 +48,18 @@ func priorities(usual allocation, full chain, guided bool, minEncoderSteps int, 
 	if full.encoder {
 		a.encoder, a.images = true, bound(minEncodedImages)
 		raise(&a.encoderSteps, minEncoderSteps)
-		raise(&a.images, max(bound(2*minEncodedImages), usual.images*2/5))
-		raise(&a.encoderSteps, maxEncoderSteps)
 		raise(&a.images, usual.images)
+		raise(&a.encoderSteps, usualEncoderSteps)
 	}
 	if a.layouts = full.layouts; a.layouts {
 		raise(&a.gradients, minGradients)
 	}
 	// `dploda sample` draws more images at any time, but cannot train more.
-	if a.images = bound(2 * usual.images); guided {
-		return append(order, a) // steering redraws what further gradients would teach
+	if guided { // steering redraws what further gradients would teach
+		raise(&a.images, bound(maxImages))
+		return order
 	}
+	a.images = bound(2 * usual.images)
 	raise(&a.gradients, 2*a.gradients)
 	raise(&a.gradients, maxSteps*maxBatch*maxCopies)
 	return order

@@ -17,12 +17,12 @@ func TestMoreHoursNeverBuyLess(t *testing.T) {
 	t.Parallel()
 	for full := range twoCores {
 		for _, most := range []int{1200, 5000, 80_000} {
-			order := priorities(allocation{images: min(20_000, most), gradients: 2304}, full, full != chain{}, 12, func(n int) int { return min(n, most) })
+			order := priorities(allocation{images: min(usualImages, most), gradients: 2304}, full, full != chain{}, 12, func(n int) int { return min(n, most) })
 			if a, ok := allocate(0.01, order, twoCores); ok {
 				t.Errorf("the fixed time alone buys %+v", a)
 			}
 			var last allocation
-			for hours := 0.016; hours < 1e4; hours *= 1.02 {
+			for hours := 0.012; hours < 1e4; hours *= 1.02 {
 				a, ok := allocate(hours, order, twoCores)
 				falls := a.images < last.images && a.encoder == last.encoder || a.encoderSteps < last.encoderSteps || a.gradients < last.gradients || last.layouts && !a.layouts
 				takes := twoCores[a.chain].hours(a)
@@ -40,9 +40,9 @@ func TestMoreHoursNeverBuyLess(t *testing.T) {
 
 func TestFewerEncoderStepsBuyMoreImages(t *testing.T) {
 	t.Parallel()
-	costs := map[chain]cost{{encoder: true}: {steering: 1.0 / 2990, encoderSteps: 16}}
-	for steps, images := range map[int]int{16: 2900, 12: 3900} {
-		order := priorities(allocation{images: 20_000}, chain{encoder: true}, true, steps, func(n int) int { return n })
+	costs := map[chain]cost{{encoder: true}: {steering: 1.0 / 1390, encoderSteps: 16}}
+	for steps, images := range map[int]int{16: 1300, 12: 1800} {
+		order := priorities(allocation{images: usualImages}, chain{encoder: true}, true, steps, func(n int) int { return n })
 		if a, _ := allocate(1, order, costs); a.encoderSteps != steps || a.images != images {
 			t.Errorf("from %d steps, an hour buys %+v", steps, a)
 		}

@@ -27,20 +27,19 @@ import (
 type Options struct {
 	Name    string  // of run and data domain; "": the folder's
 	Base    string  // "": pretrained.General
-	Size    int     // of the images' longer side, on a base that takes several; 0: the base's
+	Size    int     // of the images' longer side, on a base that takes several; 0: their own, up to usualSize
 	Epsilon float64 // of the run
 	Delta   float64 // 0: chosen from the nominal size
 	Hours   float64 // that the run should take on this machine; 0: the default settings
 	Method  string  // "loda" for DP-LoDA alone; "" or "default": with the mixture and the guide
 	// Gradients, unless 0, is how many per-example gradients fine-tuning may take, in the place of Hours.
 	Gradients int
-	GPU       bool // this process computes on one, so large images get the encoder without Hours
-	Hub       Hub  // nil: Hours lead to neither the encoder nor the published base
+	Hub       Hub  // nil: the draft gets neither the encoder nor the published base unasked
 	Public    bool // the images may be seen by anybody
 	// BaseName, if set, is how the config names Base: a model of the hub, whose folder Base is.
 	BaseName string
 	// Encoder is the folder of an encoder that the guide must use, and EncoderName is to it what BaseName
-	// is to Base. Without one, Hours or a GPU lead to the hub's, unless NoEncoder.
+	// is to Base. Without one the draft takes the hub's where it helps, unless NoEncoder.
 	Encoder, EncoderName string
 	NoEncoder            bool
 	// Nominal is how many images there are, in a number that anybody may know. Only of
@@ -71,7 +70,8 @@ type Options struct {
 	// are named from there, so that they can be moved together. "": all by their whole paths.
 	Beside string
 	// Proposal makes the draft one site's part of a joint run; see Draft.Settle.
-	Proposal bool
+	// The host chooses the encoder, so the proposal of a Guest needs none.
+	Proposal, Guest bool
 }
 
 // Hub fetches published bases, and the guide's encoder.
@@ -90,7 +90,7 @@ type Draft struct {
 
 	Image    [3]int // of the run; zero if unknown
 	BaseName string // as Options has it
-	// Hint says which flags would lead to the encoder; "" if they were given.
+	// Hint says which flags would lead to the encoder; "" if the draft has it, or cannot use it.
 	Hint string
 	Box  [2]int // the height and width that images fill, before they are padded
 
@@ -191,7 +191,6 @@ func (d *draft) fit(ctx context.Context) (*draft, error) {
 		if err := d.useNamedEncoder(); err != nil {
 			return nil, err
 		}
-		a.encoder, a.images, a.encoderSteps = true, d.boundImages(2*minEncodedImages), config.DefaultEncoderSteps
 	}
 	switch {
 	case d.Hours > 0:
@@ -204,8 +203,14 @@ func (d *draft) fit(ctx context.Context) (*draft, error) {
 		if a.gradients, a.layouts = d.Gradients, d.Method != methodLoDA; a.layouts && d.settings.Guide == nil {
 			return nil, terminal.Usage(errors.New("--gradients needs a base that draws pixels, and at most 500 classes; use --hours instead"))
 		}
-	case d.GPU && !a.encoder && d.encodable() && d.longerSide() >= maxPixelSize:
-		return d.fitToGPU(ctx)
+	case d.encodable():
+		if err := d.downloadEncoder(); err != nil {
+			return nil, err
+		}
+	}
+	if d.encoder.name != "" {
+		a.encoder = true
+		a.encoderSteps = usualEncoderSteps
 	}
 	return d.with(ctx, a)
 }

@@ -196,6 +196,9 @@ func TestOneImageDoesNotDecideTheDraft(t *testing.T) {
 			writePNG(t, filepath.Join(dir, "a", "wide.png"), 70, 140, false, 8)
 		}
 		o := Options{Epsilon: 8, Nominal: 5000}
+		if h, _ := tc.size(0); h > 32 {
+			o.Size = 32
+		}
 		without, spec := draftOf(t, dir, o)
 		tc.want.KeepProportions, tc.want.MaxStretch = true, maxStretch
 		if got := spec.Data.Transform; !reflect.DeepEqual(got, tc.want) {
@@ -287,9 +290,9 @@ func TestTheDefaultDraft(t *testing.T) {
 		image    []int
 		score    bool
 	}{
-		"colour":         {20, Options{Nominal: 14_000}, nil, true},
-		"some in colour": {2, Options{Nominal: 14_000, Public: true}, nil, false},
-		"grey":           {0, Options{Nominal: 14_000}, []int{1, 32, 32}, true},
+		"colour":         {20, Options{Nominal: 14_000}, []int{3, 80, 80}, true},
+		"some in colour": {2, Options{Nominal: 14_000, Public: true, Size: 32}, nil, false},
+		"grey":           {0, Options{Nominal: 14_000}, []int{1, 80, 80}, true},
 		"larger and few": {20, Options{Nominal: 200, Size: 64}, []int{3, 64, 64}, false},
 	} {
 		dir := filepath.Join(t.TempDir(), "images")

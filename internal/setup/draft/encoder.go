@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// The longer sides of the smallest colour and grey images that hours buy the encoder for. Small grey ones are mostly
-	// outlines, such as digits, which the default draws better in a tenth of the time. Source: trials on the sets of tools/suite.py.
+	// The longer sides of the smallest colour and grey images that get the encoder. Small grey ones are mostly
+	// outlines, such as digits, which textures alone draw better in a tenth of the time. Source: trials on the sets of tools/suite.py.
 	minEncodedSide, minEncodedGreySide = 28, 48
 	// minEncoderCost is the least that the encoder multiplies the time of steering by, on any device.
 	minEncoderCost = 1.5
@@ -37,21 +37,17 @@ func (d *draft) minEncoderSteps() int {
 	return 12
 }
 
-// encodable reports that an encoder would improve the run's images, and that the owner has not declined one.
+// encodable reports whether the hub's encoder would improve the run's images, and the owner has not declined it.
 func (d *draft) encodable() bool {
-	return d.settings.Guide != nil && !d.NoEncoder && d.longerSide() >= d.minEncodedSide()
+	return d.Hub != nil && d.settings.Guide != nil && !d.NoEncoder && d.longerSide() >= d.minEncodedSide()
 }
 
-// encoderHint names only what the owner has not decided yet.
+// encoderHint names the flag for the encoder where --gradients has taken its place.
 func (d *draft) encoderHint() string {
-	if d.Hours > 0 || d.Encoder != "" || !d.encodable() {
+	if d.Gradients == 0 || d.Encoder != "" || !d.encodable() {
 		return ""
 	}
-	flag := "--hours 1"
-	if d.Gradients > 0 {
-		flag = "--encoder hf:facebook/dinov2-small"
-	}
-	return "with " + flag + ", a pre-trained encoder (a download of 88 MB) draws objects rather than textures"
+	return "with --encoder " + vit.Default + ", a pre-trained encoder (88 MB) draws objects rather than textures"
 }
 
 // useNamedEncoder takes Options.Encoder.
@@ -68,9 +64,6 @@ func (d *draft) useNamedEncoder() error {
 	return err
 }
 
-// unavailable is a failed download of the encoder.
-type unavailable struct{ error }
-
 // downloadEncoder takes the hub's, unless the owner has named one.
 func (d *draft) downloadEncoder() error {
 	if d.Encoder != "" {
@@ -78,8 +71,9 @@ func (d *draft) downloadEncoder() error {
 	}
 	folder, _, err := d.Hub.Download(vit.Default)
 	if err != nil {
-		return unavailable{fmt.Errorf("--hours %g asks for the pre-trained encoder, which is not on this machine: "+
-			"name its folder with --encoder FOLDER (in Python, encoder=FOLDER), or accept poorer images with --encoder none. %w", d.Hours, err)}
+		return fmt.Errorf("these images need the pre-trained encoder, which is not on this machine: "+
+			"name its folder with --encoder FOLDER (in Python, encoder=FOLDER), "+
+			"or accept poorer images with --encoder none. %w", err)
 	}
 	d.encoder = encoder{vit.Default, folder, "facebook/dinov2-small, 88 MB, downloaded"}
 	return nil

@@ -25,10 +25,9 @@ func (h *encoderHub) Download(name string) (folder, pinned string, err error) {
 	return h.folder, "", nil
 }
 
-func TestHoursBuyTheEncoder(t *testing.T) {
+func TestWhichDraftsGetTheEncoder(t *testing.T) {
 	defer func(before time.Duration) { measureTime = before }(measureTime)
-	defer func(before float64) { gpuHours = before }(gpuHours)
-	measureTime, gpuHours = 100*time.Millisecond, 9000
+	measureTime = 100 * time.Millisecond
 	folder := vittest.Write(t, 1)
 	for _, c := range []struct {
 		Options
@@ -36,15 +35,15 @@ func TestHoursBuyTheEncoder(t *testing.T) {
 		downloads            int
 		refused              bool
 	}{
-		{Options{Channels: "rgb"}, folder, "", "with --hours 1,", 0, false},
-		{Options{GPU: true, Size: 64}, folder, vit.Default, "88 MB", 1, false},
-		{Options{GPU: true, Size: 64}, "", "", "names its folder: no network", 1, false},
-		{Options{Hours: 9000, Size: 28, Channels: "rgb"}, folder, vit.Default, "28x28", 1, false},
-		{Options{Hours: 9000, Size: 28}, folder, "", "28x28", 0, false},
-		{Options{Hours: 9000, Size: 48}, folder, vit.Default, "48x48", 1, false},
-		{Options{Hours: 9000, Channels: "rgb"}, folder, vit.Default, "88 MB", 1, false},
-		{Options{Hours: 9000, Size: 48}, "", "", "--encoder FOLDER", 1, true},
-		{Options{Hours: 9000, Size: 48, NoEncoder: true}, folder, "", "", 0, false},
+		{Options{Size: 28, Channels: "rgb"}, folder, vit.Default, "2,000 images take 48 steps", 1, false},
+		{Options{Size: 24, Channels: "rgb"}, folder, "", "24x24", 0, false},
+		{Options{}, folder, "", "32x32", 0, false},
+		{Options{Size: 48}, folder, vit.Default, "88 MB", 1, false},
+		{Options{Size: 48}, "", "", "--encoder FOLDER (in Python, encoder=FOLDER), or accept poorer images with --encoder none", 1, true},
+		{Options{Size: 48, NoEncoder: true}, folder, "", "", 0, false},
+		{Options{Size: 48, Proposal: true}, "", "", "--encoder none", 1, true},
+		{Options{Size: 48, Proposal: true, Guest: true}, "", "", "", 0, false},
+		{Options{Size: 48, Hours: 9000}, folder, vit.Default, "40,000 images take 48 steps", 1, false},
 		{Options{Encoder: folder}, "", folder, "2,000 images", 0, false},
 		{Options{Hours: 1e-6, Encoder: folder}, "", "", "too short for the encoder", 0, true},
 	} {
@@ -55,7 +54,7 @@ func TestHoursBuyTheEncoder(t *testing.T) {
 		if err == nil {
 			said, encoder = fmt.Sprint(d.Problems, d.Next("run.yaml", forecast.Row{})), d.Spec.Encoder()
 		}
-		if (err != nil) != c.refused || encoder != c.encoder || hub.downloads != c.downloads || !strings.Contains(said, c.said) || o.Hours > 0 && strings.Contains(said, "with --hours") {
+		if (err != nil) != c.refused || encoder != c.encoder || hub.downloads != c.downloads || !strings.Contains(said, c.said) {
 			t.Errorf("%+v: encoder %q after %d downloads: %s", c, encoder, hub.downloads, said)
 		}
 	}

@@ -26,7 +26,7 @@ func TestFillIsProposedWhereMostImagesGetMargins(t *testing.T) {
 			t.Errorf("%d wide images: %q", wide, note)
 		}
 		d, spec := draftOf(t, dir, Options{Epsilon: 8, Nominal: 5000, Fill: true})
-		if got := spec.Data.Transform; !reflect.DeepEqual(got, config.Transform{Upright: true, Channels: "grey", Resize: []int{32, 32}, Fill: true}) {
+		if got := spec.Data.Transform; !reflect.DeepEqual(got, config.Transform{Upright: true, Channels: "grey", Resize: []int{40, 40}, Fill: true}) {
 			t.Errorf("with --fill the transform is %+v", got)
 		}
 		if note := d.aboutFill(); !strings.Contains(note, fmt.Sprintf("cuts off %d %%", 50*wide/20)) {

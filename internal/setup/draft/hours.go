@@ -2,12 +2,12 @@ package draft
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"time"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/setup/forecast"
@@ -56,7 +56,7 @@ func (d *draft) measureCost(ctx context.Context, a allocation) (cost, error) {
 // fitToHours measures each chain that may fit Options.Hours, so that nothing is downloaded in vain, and then
 // allocates them. surveyed is d before its choices.
 func (d *draft) fitToHours(ctx context.Context, surveyed draft, layouts bool) (_ *draft, err error) {
-	full := chain{encoder: d.Encoder != "" || d.Hub != nil && d.encodable()}
+	full := chain{encoder: d.Encoder != "" || d.encodable()}
 	full.layouts = layouts && !full.encoder // beside the encoder, a large base has added nothing
 	usual, costs := d.usual(), map[chain]cost{}
 	order := priorities(usual, full, d.settings.Guide != nil, d.minEncoderSteps(), d.boundImages)
@@ -99,8 +99,8 @@ func (d *draft) fitToHours(ctx context.Context, surveyed draft, layouts bool) (_
 	}
 	a, ok := allocate(d.Hours, order, costs)
 	if c = costs[a.chain]; !ok {
-		return nil, terminal.Usage(fmt.Errorf("--hours %g is %w: a run takes at least %s, and %s by default",
-			d.Hours, errTooShort, forecast.FormatHours(c.hours(order[0])), forecast.FormatHours(c.hours(usual))))
+		return nil, terminal.Usage(fmt.Errorf("--hours %g is too short for these images on this machine: a run takes at least %s, "+
+			"and less with a smaller --size", d.Hours, forecast.FormatHours(c.hours(order[0]))))
 	}
 	if a.layouts {
 		d = large
@@ -113,41 +113,22 @@ func (d *draft) fitToHours(ctx context.Context, surveyed draft, layouts bool) (_
 	return d, nil
 }
 
-// gpuHours are those of a run on a GPU, unless others are named. Tests lengthen them.
-var gpuHours = 0.5
-
-// fitToGPU adds the encoder unasked, if a GPU has time for it within gpuHours.
-func (d *draft) fitToGPU(ctx context.Context) (*draft, error) {
-	d.Hours = gpuHours
-	fitted, err := d.fitToHours(ctx, draft{}, false)
-	if missing, ok := errors.AsType[unavailable](err); ok {
-		d.notes = append(d.notes, fmt.Sprintf("this GPU has time for a pre-trained encoder, but the config has none, unless --encoder names its folder: %v", errors.Unwrap(missing.error)))
-		return d, nil
-	}
-	if errors.Is(err, errTooShort) || err == nil && fitted.settings.Encoder() == "" {
-		return d, nil
-	}
-	return fitted, err
-}
-
-var errTooShort = errors.New("too short for these images on this machine")
-
-// aboutLargerSize names the largest size that the images have and whose default run fits Options.Hours.
+// aboutLargerSize names the largest size, if the images reach it and their run would fit Options.Hours.
 func (d *draft) aboutLargerSize(ctx context.Context, surveyed draft) []string {
-	if d.Size != 0 || d.Resize != [2]int{} || !d.enlarges() {
+	votes := tally(d.units, func(t dataset.Traits) bool { return max(t.Height, t.Width) >= maxSize })
+	if d.Size != 0 || d.Resize != [2]int{} || !d.enlarges() || votes[true] <= votes[false] {
 		return nil
 	}
-	for size := d.fittingSize(maxSize); size >= maxPixelSize; size /= 2 {
-		larger := surveyed
-		larger.notes = nil
-		if larger.Size = size; larger.decide(ctx) != nil {
-			continue
-		}
-		if h, err := larger.measure(ctx); err == nil && h.Total <= d.Hours {
-			return []string{fmt.Sprintf("there is time for sharper images: with --size %d a run takes about %s", size, forecast.FormatHours(h.Total))}
-		}
+	larger := surveyed
+	larger.notes = nil
+	larger.Size = maxSize
+	if larger.decide(ctx) != nil {
+		return nil
 	}
-	return nil
+	if h, err := larger.measure(ctx); err != nil || h.Total > d.Hours {
+		return nil
+	}
+	return []string{fmt.Sprintf("there is time for sharper images, with --size %d", maxSize)}
 }
 
 func gradientsOf(f config.Finetune) int { return f.Steps * f.Batch * f.Copies }

@@ -71,7 +71,7 @@ func withGuide(r *phase.Run) (maxNoise float64) {
 	}
 	s.Finetune.Batch, s.Finetune.Steps, s.Finetune.EMA = 96, 24, 0.7
 	s.Evaluate.Epochs, s.Evaluate.AugmentSkip = 20, 0.5 // as many steps as without a guide, on fewer images
-	s.Sample = config.Sample{Images: 20_000, Sampler: "ddpm", Steps: 1, RefineNoise: s.Mixture.Noise, SteerAgain: true}
+	s.Sample = config.Sample{Images: usualImages, Sampler: "ddpm", Steps: 1, RefineNoise: s.Mixture.Noise, SteerAgain: true}
 	return s.Mixture.Noise * maxContrast
 }
 

@@ -11,20 +11,19 @@ import (
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
-func TestLargeSizesAreRecommendedAndDrawnFromThumbnails(t *testing.T) {
+func TestLargeSizesAreDrawnFromThumbnails(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		h, w, size       int
 		image, thumbnail []int
-		advice           string
+		advised          bool // to give a larger size
 	}{
-		{40, 40, 0, []int{1, 32, 32}, nil, ""},
-		{100, 100, 0, []int{1, 32, 32}, nil, "64"},
-		{300, 300, 0, []int{1, 32, 32}, nil, "128"},
-		{300, 300, 40, []int{1, 40, 40}, nil, "128"},
-		{300, 300, 128, []int{1, 128, 128}, []int{32, 32}, ""},
-		{150, 300, 64, []int{1, 32, 64}, []int{16, 32}, "128"},
-		{512, 16, 256, []int{1, 256, 8}, []int{32, 8}, ""},
+		{40, 40, 0, []int{1, 40, 40}, nil, false},
+		{100, 100, 0, []int{1, 100, 100}, []int{32, 32}, false},
+		{300, 300, 0, []int{1, 128, 128}, []int{32, 32}, true},
+		{300, 300, 40, []int{1, 40, 40}, nil, true},
+		{150, 300, 64, []int{1, 32, 64}, []int{16, 32}, true},
+		{600, 16, 256, []int{1, 256, 8}, []int{32, 8}, false},
 	} {
 		dir := t.TempDir()
 		for i := range 2 {
@@ -32,9 +31,8 @@ func TestLargeSizesAreRecommendedAndDrawnFromThumbnails(t *testing.T) {
 		}
 		d, spec := draftOf(t, dir, Options{Epsilon: 8, Public: true, Size: c.size})
 		notes := strings.Join(d.notes, "\n")
-		_, advice, _ := strings.Cut(notes, "give --size ")
-		advice, _, _ = strings.Cut(advice, ",")
-		if !slices.Equal(spec.Image, c.image) || !slices.Equal(spec.Thumbnail, c.thumbnail) || advice != c.advice || strings.Contains(notes, "latent") {
+		advised := strings.Contains(notes, "give a larger --size")
+		if !slices.Equal(spec.Image, c.image) || !slices.Equal(spec.Thumbnail, c.thumbnail) || advised != c.advised || strings.Contains(notes, "latent") {
 			t.Errorf("%+v: image %v, thumbnail %v, notes %q", c, spec.Image, spec.Thumbnail, notes)
 		}
 	}

@@ -17,7 +17,7 @@ const (
 	maxStretch    = 25  // percent by which a side is stretched rather than given thin margins, which would be learnt as edges
 	slightStretch = 4   // percent, which nobody sees
 	maxPixelSize  = 64  // the longest side that a small base draws well by itself
-	usualSize     = 128 // is recommended unless --hours allow more
+	usualSize     = 128 // images keep their size up to this longer side, unless --size says otherwise
 	maxSize       = 256 // bounds --size: time grows with its square
 	maxResize     = 512 // bounds --resize, as a config does
 
@@ -34,6 +34,10 @@ func (d *draft) fitImages() error {
 	if d.Size != 0 {
 		if canvas = [2]int{d.Size, d.Size}; d.Size < 2*multiple || d.Size > maxSize || d.Size%multiple != 0 {
 			return fmt.Errorf("--size must be a multiple of %d from %d to %d for base %s, not %d", multiple, 2*multiple, maxSize, d.base.Source, d.Size)
+		}
+	} else if d.Resize == [2]int{} && d.enlarges() {
+		if side := d.chooseSide(); side != max(own[1], own[2]) {
+			canvas = [2]int{side, side}
 		}
 	}
 	box, first := d.chooseBox(canvas), d.units[0][0]
@@ -73,14 +77,37 @@ func (d *draft) fitImages() error {
 	return err
 }
 
-// fittingSize is the largest usual --size that most images reach, up to a limit. It is only ever shown to the owner.
-func (d *draft) fittingSize(limit int) int {
-	for size := limit; size >= maxPixelSize; size /= 2 {
-		if votes := tally(d.units, func(t dataset.Traits) bool { return max(t.Height, t.Width) >= size }); votes[true] > votes[false] {
-			return size
+// chooseSide returns the longer side of the synthetic images: the one that most images have, up to usualSize.
+// Where they differ, it is the largest round size that most reach, since their median would hang on a few units.
+func (d *draft) chooseSide() int {
+	own := max(d.base.Traits.Image[1], d.base.Traits.Image[2])
+	multiple := d.base.SideMultiple()
+	limit := max(usualSize/multiple*multiple, own)
+	fitted := func(side int) int { return min(max((side+multiple-1)/multiple, 2)*multiple, limit) }
+	sideOf := func(t dataset.Traits) int {
+		if d.Fill { // which keeps the central square
+			return fitted(min(t.Height, t.Width))
+		}
+		return fitted(max(t.Height, t.Width))
+	}
+	question := func(side int) string {
+		return fmt.Sprintf("the size of the synthetic images: declare it with --size, such as %d", side)
+	}
+
+	votes := tally(d.units, sideOf)
+	commonest := slices.MaxFunc(slices.Collect(maps.Keys(votes)), func(a, b int) int {
+		return cmp.Or(cmp.Compare(votes[a], votes[b]), cmp.Compare(a, b))
+	})
+	if d.vote(majority, func(t dataset.Traits) bool { return sideOf(t) == commonest }, question(commonest)) {
+		return commonest
+	}
+	for _, round := range []int{96, 64, 48} { // if most had usualSize, it would be the commonest
+		side := fitted(round)
+		if side > own && d.vote(majority, func(t dataset.Traits) bool { return sideOf(t) >= side }, question(side)) {
+			return side
 		}
 	}
-	return 0
+	return own
 }
 
 func (d *draft) chooseTones() {
@@ -180,8 +207,8 @@ func (d *draft) aboutSizes(box, canvas [2]int) (notes []string) {
 	}
 	side, onPixels := max(canvas[0], canvas[1]), d.base.Autoencoder == nil
 	sharper := "crop them to what matters"
-	if size := d.fittingSize(usualSize); size > side && d.enlarges() && d.Hours == 0 && d.Resize == [2]int{} {
-		sharper += fmt.Sprintf(", or give --size %d, which takes a few times as long", size)
+	if side < maxSize && d.enlarges() && d.Resize == [2]int{} {
+		sharper += fmt.Sprintf(", or give a larger --size, up to %d, which takes longer", maxSize)
 	}
 	note(func(from, to [2]int) bool { return max(from[0], from[1]) > 2*max(to[0], to[1]) }, "lose much detail", sharper)
 	note(func(from, to [2]int) bool { return 2*max(from[0], from[1]) <= max(to[0], to[1]) }, "be enlarged", "that adds time and noise, and no detail; a smaller --size avoids it")

@@ -10,8 +10,11 @@ import (
 )
 
 // forProposal leaves out what depends on all sites' units, and what would time this machine for nothing.
+// A host still fetches the default encoder, so that it fails before it invites the others.
 func (o Options) forProposal() Options {
-	o.Hours, o.GPU, o.Encoder = 0, false, ""
+	o.NoEncoder = o.NoEncoder || o.Guest || o.Encoder != "" || o.Hours > 0
+	o.Hours = 0
+	o.Encoder = ""
 	return o
 }
 

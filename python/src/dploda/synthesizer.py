@@ -73,7 +73,7 @@ class Synthesizer:
             private domain, only if it is named here.
         domain_epsilon: the budget of all runs of that domain. By default this run takes all of it.
         encoder: the pre-trained DINOv2 that steers the images: a folder, "hf:OWNER/NAME", or "none". By default
-            fit downloads it if hours= leaves time for it, and raises Error before spending anything if that fails.
+            fit downloads it unless the images are very small, and raises Error before spending anything if that fails.
         state: the state folder, which holds the ledger and this synthesizer's files.
         cluster, identity: a coordinator's HOST:PORT, and the folder of the operator's certificate.
         progress: whether to show progress bars.
@@ -214,7 +214,7 @@ class Synthesizer:
                 raise TypeError("pass the images together with these arguments")
             plan = self._forecast(self._spec or self._configure(self._stage_placeholders(options), "plan")[0], measure)
         if self._spec is None:
-            plan.details["notes"].append("this plan assumes colour images of 32x32 pixels without groups: pass your images for an exact one")
+            plan.details["notes"].append("this plan assumes colour images of 32x32 pixels without groups, and downloads no encoder: pass your images for an exact one")
         return Plan.from_json(plan.details)
 
     def budget(self) -> Budget:
@@ -315,7 +315,8 @@ class Synthesizer:
         labels = self._declared["class"] * 32
         images = np.random.default_rng(0).integers(0, 256, (len(labels), 32, 32, 3), dtype=np.uint8)
         window = {"window": options.pop("window")} if "window" in options else {}
-        data = self._stage(images, labels, None, None, {"skip_checks": "nominal_size"} | options)
+        download = {} if "hours" in options else {"encoder": "none"}  # the real images may need none
+        data = self._stage(images, labels, None, None, {"skip_checks": "nominal_size"} | download | options)
         return dataclasses.replace(data, options=data.options | keywords.as_flags(window, reserved=()))
 
     def _init(self, folder: Path, options: dict[str, Any], out: Path) -> str:
