@@ -107,6 +107,8 @@ type draft struct {
 	dir       string             // as it was given; "": found.Folder
 	base      *pretrained.Base
 	encoder   encoder // for allocations that have one
+	// downloadErr says why the default encoder is missing. A fault of the images is told before it.
+	downloadErr error
 	// folder and source are the images and the base as the config names them.
 	folder, source string
 	manifest       string // data.manifest
@@ -171,6 +173,9 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	if err != nil {
 		return nil, terminal.Usage(err)
 	}
+	if d.downloadErr != nil {
+		return nil, d.downloadErr
+	}
 	out.Content, out.Problems = d.text(), slices.Concat(d.problems(), d.notes, checked)
 	return out, nil
 }
@@ -204,9 +209,7 @@ func (d *draft) fit(ctx context.Context) (*draft, error) {
 			return nil, terminal.Usage(errors.New("--gradients needs a base that draws pixels, and at most 500 classes; use --hours instead"))
 		}
 	case d.encodable():
-		if err := d.downloadEncoder(); err != nil {
-			return nil, err
-		}
+		d.downloadErr = d.downloadEncoder()
 	}
 	if d.encoder.name != "" {
 		a.encoder = true

@@ -26,6 +26,9 @@ func (out *Draft) Settle(ctx context.Context, s *config.Sites) (_ *config.RunSpe
 		d.Delta = deltaFor(max(s.Units(), d.Nominal))
 	}
 	d, err := d.fit(ctx)
+	if err == nil {
+		err = d.downloadErr
+	}
 	if err != nil {
 		return nil, nil, err
 	}

@@ -65,7 +65,7 @@ func TestOnePatientIsNotSeenInTheSettings(t *testing.T) {
 	o.Known.Classes = []string{"ill", "well", "kaposi"}
 	d, err := New(t.Context(), dir, o)
 	must(t, err)
-	if d.Image != [3]int{1, 32, 32} || !strings.Contains(d.Owner(), `the smallest class, "kaposi"`) {
+	if d.Image != [3]int{1, 8, 8} || !strings.Contains(d.Owner(), `the smallest class, "kaposi"`) {
 		t.Errorf("images of %v\n%s", d.Image, d.Owner())
 	}
 	for i := range 6 {
