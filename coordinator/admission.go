@@ -34,14 +34,6 @@ func (c *Coordinator) admit(ctx context.Context, term uint64) error {
 	if err != nil {
 		return err
 	}
-	if err := c.standApart(); err != nil {
-		return err
-	}
-	for _, what := range needsOf(p.admit) {
-		if err := c.store.Need(what); err != nil {
-			return err
-		}
-	}
 	if c.opt.Keep != nil {
 		if err := c.opt.Keep(); err != nil {
 			return err
@@ -62,35 +54,6 @@ func (c *Coordinator) admit(ctx context.Context, term uint64) error {
 		return err
 	}
 	return c.proposeAs("admit", p.admit)
-}
-
-// needsOf is what release 0.1.0 does not know of a run.
-func needsOf(a ledger.Admit) (needs []string) {
-	if a.Parallel() {
-		needs = append(needs, ParallelPhase)
-	}
-	if a.Joint() {
-		needs = append(needs, JointRun)
-	}
-	return needs
-}
-
-// ParallelPhase is what a ledger holds that has a plan.Mechanism with Parallel; see Store.Need.
-const ParallelPhase = "a phase that is composed in parallel"
-
-// BothModes is what a ledger holds that has runs with real noise and runs in test mode; see
-// Store.Need. Release 0.1.0 carries no run of such a one out.
-const BothModes = "runs in test mode beside runs with real noise"
-
-// standApart asks for BothModes before this run makes the ledger one of both. Each run has its
-// mode for ever (rejoin), and one in test mode a domain of its own.
-func (c *Coordinator) standApart() error {
-	for _, r := range c.ledger.fsm.view().Runs {
-		if r.Admit.TestMode != (c.opt.TestSeed != nil) {
-			return c.store.Need(BothModes)
-		}
-	}
-	return nil
 }
 
 // proposeAs proposes an entry on the head for which it was made, and on no later one.

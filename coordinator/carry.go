@@ -348,20 +348,13 @@ func (mig *migration) copyFile(from, to string) error {
 // files, reads it back and gives it its name.
 func (mig *migration) found(id raft.ServerID) error {
 	partial := filepath.Join(mig.to, partialFolder)
-	entries := slices.Clone(mig.events)
-	var needs []string
-	for _, r := range mig.view.Runs {
-		needs = append(needs, needsOf(r.Admit)...)
+	// The previous release might skip entries of this ledger, and forget what they spent.
+	self := mig.cluster.Port.RaftLayer().Self()
+	requirement, err := jobs.Encode(jobs.Require(self.Reads, self.Version))
+	if err != nil {
+		return err
 	}
-	slices.Sort(needs)
-	for _, what := range slices.Compact(needs) {
-		// An earlier release that joined would skip the run, and forget what it spent.
-		need, err := jobs.Encode(jobs.Need{What: what, Version: mig.cluster.Port.RaftLayer().Self().Version})
-		if err != nil {
-			return err
-		}
-		entries = slices.Insert(entries, 0, need)
-	}
+	entries := slices.Concat([][]byte{requirement}, mig.events)
 	for _, a := range mig.agreed {
 		raw, err := jobs.Encode(a)
 		if err != nil {

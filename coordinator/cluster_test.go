@@ -34,14 +34,13 @@ const clusterPatience = 60 * time.Second
 
 // testReplica is one process of a cluster, as far as a test can have several.
 type testReplica struct {
-	t    *testing.T
-	name string
-	dir  string
-	id   *certs.Identity
-	from *Origin // what it carries into the cluster, if it begins it
-	x    *trial  // what it runs
-	// program is what the replica says of its own; nil: it is of the first release.
-	program *peer.Introduction
+	t     *testing.T
+	name  string
+	dir   string
+	id    *certs.Identity
+	from  *Origin // what it carries into the cluster, if it begins it
+	x     *trial  // what it runs
+	reads int     // see peer.Options
 
 	port   *peer.Port
 	store  *Store
@@ -61,8 +60,8 @@ type testCluster struct {
 	seed      *uint64
 	steps     int
 	from      *Origin
-	programs  map[string]*peer.Introduction // by the replicas' names
-	prepare   func(*trial)                  // may change what a replica runs
+	reads     map[string]int // by the replicas' names
+	prepare   func(*trial)   // may change what a replica runs
 
 	mu          sync.Mutex
 	seen        []sampleSeen        // by all fleets
@@ -111,7 +110,7 @@ func (c *testCluster) add(name string, first bool) *testReplica {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	r := &testReplica{t: c.t, name: name, dir: memoryDir(c.t), id: id, program: c.programs[name]}
+	r := &testReplica{t: c.t, name: name, dir: memoryDir(c.t), id: id, reads: c.reads[name]}
 	if first {
 		r.from = c.from
 	}
@@ -130,7 +129,7 @@ func (c *testCluster) add(name string, first bool) *testReplica {
 func (r *testReplica) open(init bool, listen string) {
 	r.t.Helper()
 	var err error
-	if r.port, err = peer.Listen(peer.Options{Listen: listen, Identity: r.id, Program: r.program}); err != nil {
+	if r.port, err = peer.Listen(peer.Options{Listen: listen, Identity: r.id, Reads: r.reads}); err != nil {
 		r.t.Fatal(err)
 	}
 	if r.store, err = OpenReplica(r.dir, nil, Cluster{Name: r.name, Port: r.port, Init: init, From: r.from, Timings: testTimings}); err != nil {

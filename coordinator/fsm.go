@@ -63,9 +63,7 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 		return err
 	}
 	if f.others != nil {
-		for _, n := range cluster.View().Needs {
-			f.others.Need(n.What)
-		}
+		f.others.Require(cluster.View().LogVersion())
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -67,7 +67,7 @@ func everything(t *testing.T) *fsm {
 		jobs.Announce{Replica: "c1-00000000", Port: "h:1", Bus: "h:2", Routes: "h:3"},
 		jobs.Destroyed{Run: jobs.ID{9}, Replica: "c1-00000000"},
 		jobs.Forget{Replica: "c2-00000000", ForGood: true},
-		jobs.Need{What: "something", Version: "v1.2.3"},
+		jobs.Require(2, "v1.2.3"),
 	} {
 		apply(jobs.Encode(e))
 	}

@@ -13,9 +13,6 @@ import (
 	"github.com/dploda/dploda/internal/sites"
 )
 
-// JointRun is what a ledger holds that has a run with joint phases; see Store.Need.
-const JointRun = "a run of several sites"
-
 // connect follows recallSecrets.
 func (c *Coordinator) connect() (err error) {
 	if c.opt.Joint != nil && c.sites == nil {

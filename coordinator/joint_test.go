@@ -14,7 +14,6 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/cluster/peer"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/sites"
 	"github.com/dploda/dploda/internal/sites/sitestest"
@@ -305,8 +304,7 @@ func TestAClusterIsASiteWhoseLeaderMayDie(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			program := &peer.Introduction{Version: "v2", Knows: []string{JointRun}}
-			c := &testCluster{t: t, authority: authority, steps: 3, generations: map[uint64][]uint64{}, programs: map[string]*peer.Introduction{"c1": program, "c2": program, "c3": program}}
+			c := &testCluster{t: t, authority: authority, steps: 3, generations: map[uint64][]uint64{}}
 			c.begin("c1", "c2", "c3")
 			c.onLeader(func(l *testReplica) error {
 				return l.store.AdoptSecret(t.Context(), jobs.ID(j.sites[0].id.ID), siteSecret(0))

@@ -26,9 +26,7 @@ func (s *privatePhase) Do(effect core.Effect) ([]core.Event, error) {
 		}
 		return s.propose(e)
 	case core.ProposeComplete:
-		if err := s.announceShort(); err != nil {
-			return nil, err
-		}
+		s.announceShort()
 		if s.shares != nil {
 			if err := s.part(); err != nil {
 				return nil, err
@@ -64,23 +62,12 @@ func (s *privatePhase) reserve() error {
 	return s.files.reserveSum(s.Dim)
 }
 
-// ShortPhase is what a ledger holds in which a phase ran out of charges without a restore; see
-// Store.Need. The released versions refuse its Complete.
-const ShortPhase = "a phase that ended short without a restore"
-
-// announceShort tells the other replicas and the user of a phase that is about to end short.
-func (s *privatePhase) announceShort() error {
-	p := s.phaseView()
-	if !p.Short() {
-		return nil
+// announceShort tells the user if the phase is about to end short.
+func (s *privatePhase) announceShort() {
+	if p := s.phaseView(); p.Short() {
+		s.Report(fmt.Sprintf("phase %s ends short, after %d of %d steps: its reserve of charges is used up; "+
+			"the run goes on with what was released", s.Name, p.Commits, p.Mechanism.Steps))
 	}
-	if !p.Restored {
-		if err := s.store.Need(ShortPhase); err != nil {
-			return err
-		}
-	}
-	s.Report(fmt.Sprintf("phase %s ends short, after %d of %d steps: its reserve of charges is used up; the run goes on with what was released", s.Name, p.Commits, p.Mechanism.Steps))
-	return nil
 }
 
 // propose turns the core's proposal into an entry on the ledger's head.

@@ -72,10 +72,10 @@ func openLedger(stateDir string, logger *slog.Logger, wrap func(logStore) logSto
 		l.timeout = clusterTime
 		others := cluster.Port.RaftLayer()
 		l.fsm.others = others
-		o.WrapLog = func(store logStore) logStore { return needsLog{store, others} }
+		o.WrapLog = func(store logStore) logStore { return versionedLog{store, others} }
 		o.Verify = func(logs raft.LogStore, snapshots raft.SnapshotStore) error {
-			_, needs, err := replay(l.dir, logs, snapshots)
-			return cmp.Or(err, checkNeeds(l.dir, needs, others))
+			_, requirements, err := replay(l.dir, logs, snapshots)
+			return cmp.Or(err, checkRequirements(l.dir, requirements, others))
 		}
 		o.ID, o.Stream, o.Bootstrap, o.Timings = cluster.id, cluster.Port.RaftLayer(), cluster.Init, cluster.Timings
 	}

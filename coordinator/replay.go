@@ -58,9 +58,9 @@ func readLog(dir string) ([][]byte, error) {
 // honest proposer writes neither an entry that cannot be decoded nor one that
 // follows what was never the head. (Other refusals are honest: the machine said
 // no. One that was built on an older head is, too: its proposer was stopped
-// between reading the head and proposing, and others led meanwhile.) What later versions wrote
-// comes after what it needs: that is returned, too.
-func replay(dir string, logs raft.LogStore, snapshots raft.SnapshotStore) (machine *ledger.Machine, needs []jobs.Need, err error) {
+// between reading the head and proposing, and others led meanwhile.) It also returns the log's
+// requirements, which tell what a later release wrote from damage.
+func replay(dir string, logs raft.LogStore, snapshots raft.SnapshotStore) (machine *ledger.Machine, requirements []jobs.Requirement, err error) {
 	defer func() {
 		if p := recover(); p != nil { // bolt, on damaged pages
 			err = fmt.Errorf("the ledger in %s is damaged: %v", dir, p)
@@ -70,7 +70,7 @@ func replay(dir string, logs raft.LogStore, snapshots raft.SnapshotStore) (machi
 		}
 	}()
 	machine = &ledger.Machine{}
-	index, needs, err := restoreSnapshot(machine, snapshots)
+	index, requirements, err := restoreSnapshot(machine, snapshots)
 	if err != nil {
 		return nil, nil, unreadable("the ledger's snapshot in "+dir, err)
 	}
@@ -90,11 +90,11 @@ func replay(dir string, logs raft.LogStore, snapshots raft.SnapshotStore) (machi
 		heads[ledger.HashOf(raw)] = true
 	}
 	for i := max(first, index+1); i <= last && last > 0; i++ {
-		if err := replayOne(machine, heads, &needs, logs, i); err != nil {
-			return nil, nil, unreadable(fmt.Sprintf("entry %d of the ledger's log in %s", i, dir), jobs.Later(needs, err))
+		if err := replayOne(machine, heads, &requirements, logs, i); err != nil {
+			return nil, nil, unreadable(fmt.Sprintf("entry %d of the ledger's log in %s", i, dir), jobs.Later(requirements, err))
 		}
 	}
-	return machine, needs, nil
+	return machine, requirements, nil
 }
 
 // unreadable tells what a later version wrote from what nobody did.
@@ -108,7 +108,7 @@ func unreadable(what string, err error) error {
 // entryFormats are how entries of the log begin.
 var entryFormats = []string{"dploda ledger 2\n", "dploda cluster 1\n"}
 
-func replayOne(machine *ledger.Machine, heads map[ledger.Hash]bool, needs *[]jobs.Need, logs raft.LogStore, index uint64) error {
+func replayOne(machine *ledger.Machine, heads map[ledger.Hash]bool, requirements *[]jobs.Requirement, logs raft.LogStore, index uint64) error {
 	var l raft.Log
 	if err := logs.GetLog(index, &l); err != nil {
 		return err
@@ -128,8 +128,8 @@ func replayOne(machine *ledger.Machine, heads map[ledger.Hash]bool, needs *[]job
 	}
 	if jobs.IsEntry(l.Data) {
 		_, e, err := jobs.Decode(l.Data)
-		if n, ok := e.(jobs.Need); ok {
-			*needs = append(*needs, n)
+		if n, ok := e.(jobs.Requirement); ok {
+			*requirements = append(*requirements, n)
 		}
 		return err
 	}
@@ -145,8 +145,8 @@ func replayOne(machine *ledger.Machine, heads map[ledger.Hash]bool, needs *[]job
 }
 
 // restoreSnapshot returns the raft index that the newest snapshot covers, 0
-// without one, and what its state needs.
-func restoreSnapshot(machine *ledger.Machine, snapshots raft.SnapshotStore) (uint64, []jobs.Need, error) {
+// without one, and the requirements in its state.
+func restoreSnapshot(machine *ledger.Machine, snapshots raft.SnapshotStore) (uint64, []jobs.Requirement, error) {
 	list, err := snapshots.List()
 	if err != nil || len(list) == 0 {
 		return 0, nil, err
@@ -161,5 +161,5 @@ func restoreSnapshot(machine *ledger.Machine, snapshots raft.SnapshotStore) (uin
 		return 0, nil, err
 	}
 	*machine = *restored
-	return meta.Index, cluster.View().Needs, nil
+	return meta.Index, cluster.View().Requirements, nil
 }

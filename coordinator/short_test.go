@@ -4,15 +4,11 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/dploda/dploda/internal/cluster/peer"
 )
 
-// TestAPhaseEndsShortOnAllReplicas, and the log keeps out versions that would refuse its Complete.
 func TestAPhaseEndsShortOnAllReplicas(t *testing.T) {
 	t.Parallel()
-	knowing := &peer.Introduction{Version: "v0.3.0", Knows: []string{ShortPhase}}
-	c := newMixedCluster(t, seed(5), 2, knowing, knowing, knowing)
+	c := newMixedCluster(t, seed(5), 2, current, current, current)
 	var charges atomic.Int32
 	crashed := make(chan *testReplica, len(c.replicas))
 	start := func(r *testReplica) {
@@ -44,7 +40,7 @@ func TestAPhaseEndsShortOnAllReplicas(t *testing.T) {
 	}
 	c.finish()
 	for _, r := range c.replicas {
-		if p := r.store.View().Runs[0].Phases[1]; !p.Short() || !r.store.Jobs().HasNeed(ShortPhase) {
+		if p := r.store.View().Runs[0].Phases[1]; !p.Short() {
 			t.Errorf("replica %s ends with %+v", r.name, p)
 		}
 	}

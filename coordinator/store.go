@@ -27,7 +27,7 @@ type Store struct {
 	gathered     map[ledger.RunID]bool // carried runs whose files are here; see Gather
 	known        map[jobs.ID]bool      // jobs that this process has known; see SweepPublic
 	heartbeat    driver.Heartbeat
-	silenceLimit time.Duration // with a replica that does not answer; see Need
+	silenceLimit time.Duration // with a replica that does not answer; see RequireLogVersion
 	log          *slog.Logger
 	// publicStarts counts how often this process began to lead a public phase; it is
 	// part of generation numbers.

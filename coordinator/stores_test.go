@@ -139,11 +139,11 @@ func TestStoresThatCannotBeReadAreLeftAlone(t *testing.T) {
 	}
 }
 
-// What follows on a Need and cannot be read was written by the version that the Need names, in
+// What follows a Requirement and cannot be read was written by the version that it names, in
 // the log as in a snapshot.
 func TestLaterEntriesNameTheirVersion(t *testing.T) {
 	t.Parallel()
-	needs := []jobs.Need{{What: something, Version: "v0.3.0"}}
+	needs := []jobs.Requirement{jobs.Require(current+1, "v0.3.0")}
 	const want = "dploda v0.3.0 or a later one has written it"
 	if err := unreadable("entry 7", jobs.Later(needs, errors.New("an entry has the unknown kind"))); !strings.HasPrefix(err.Error(), "entry 7: "+want) {
 		t.Error(err)

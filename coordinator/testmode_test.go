@@ -5,10 +5,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/cluster/peer"
 )
 
 // TestTestModeStandsApart: one ledger holds runs with real noise and runs in test mode, each in
@@ -53,45 +51,5 @@ func TestTestModeStandsApart(t *testing.T) {
 	}
 	if noisy.state() == alone.state() {
 		t.Error("the run with real noise makes the bits of test mode")
-	}
-}
-
-// TestBothModesWaitForAllCoordinators: one of the first release that came to lead would end
-// every job of a ledger with both.
-func TestBothModesWaitForAllCoordinators(t *testing.T) {
-	t.Parallel()
-	c := newMixedCluster(t, seed(5), 2, &peer.Introduction{Version: "v0.3.0", Knows: []string{BothModes}}, firstRelease)
-	for _, r := range c.replicas {
-		c.start(r, nil)
-	}
-	c.finish()
-	first, second := c.replicas[0], c.replicas[1]
-	noisy := newTrial(t, nil, 2, 3)
-	noisy.id.ID = ledger.RunID{9}
-	open := func() error { // either may win an election, also after the restart
-		if _, leads := second.store.Leads(); leads {
-			_ = second.store.Node().TransferLeadership(first.store.Node().ID(), time.Second)
-		}
-		ctx, end := context.WithTimeout(t.Context(), 2*time.Second)
-		defer end()
-		c, err := Open(ctx, Options{StateDir: first.dir, Store: first.store, Run: noisy.id, Fleet: Only(noisy.fleet), Arithmetic: "toy"})
-		if err == nil {
-			err = c.Close()
-		}
-		return err
-	}
-	c.until("an early version is in the way", func() bool {
-		err := open()
-		return err != nil && strings.HasSuffix(err.Error(), "which does not know "+BothModes+": upgrade it first (this one runs dploda v0.3.0)")
-	})
-	if _, known := first.store.View().Run(noisy.id.ID); known || first.store.Jobs().HasNeed(BothModes) {
-		t.Error("it was admitted")
-	}
-	second.kill()
-	second.program = first.program
-	second.open(false, second.port.Addr())
-	c.until("both know it", func() bool { return open() == nil })
-	if _, known := first.store.View().Run(noisy.id.ID); !known || !first.store.Jobs().HasNeed(BothModes) {
-		t.Error("it was not admitted, or nobody would tell an early version")
 	}
 }

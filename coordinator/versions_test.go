@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,46 +15,42 @@ import (
 	"github.com/dploda/dploda/internal/cluster/peer"
 	"github.com/dploda/dploda/internal/cluster/replica"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/process/buildinfo"
 )
 
-const something = "something that came later"
-
-var (
-	firstRelease *peer.Introduction
-	earlier      = &peer.Introduction{Version: "v0.2.0"}
-	later        = &peer.Introduction{Version: "v0.3.0", Knows: []string{something}}
+// The versions of the log that this release and the one before it read.
+const (
+	current  = peer.LogVersion
+	previous = current - 1
 )
 
 // newMixedCluster is newCluster of replicas of several releases, c1, c2, … .
-func newMixedCluster(t *testing.T, seed *uint64, steps int, programs ...*peer.Introduction) *testCluster {
+func newMixedCluster(t *testing.T, seed *uint64, steps int, reads ...int) *testCluster {
 	t.Helper()
 	authority, err := certs.NewAuthority()
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &testCluster{t: t, authority: authority, seed: seed, steps: steps, generations: map[uint64][]uint64{}, programs: map[string]*peer.Introduction{}}
+	c := &testCluster{t: t, authority: authority, seed: seed, steps: steps, generations: map[uint64][]uint64{}, reads: map[string]int{}}
 	var names []string
-	for i, r := range programs {
+	for i, r := range reads {
 		names = append(names, "c"+string(rune('1'+i)))
-		c.programs[names[i]] = r
+		c.reads[names[i]] = r
 	}
 	return c.begin(names...)
 }
 
-// firstKinds are the entries of a cluster's log that the first release knows.
-var firstKinds = []string{"submit", "begin", "stage", "checkpoint", "finish", "stop", "start", "token", "join", "meet", "evict", "readmit", "agree", "announce", "forget", "destroyed"}
-
-// A replica of a later release leads, charges and dies; those of the first release go on with
+// A replica of a later release leads, charges and dies; those of the previous release go on with
 // all that it charged, and their logs hold nothing that they do not know.
 func TestEarlierReplicasTakeOver(t *testing.T) {
 	t.Parallel()
 	const steps = 4
-	c := newMixedCluster(t, seed(5), steps, later, firstRelease, firstRelease)
+	c := newMixedCluster(t, seed(5), steps, current, previous, previous)
 	died := make(chan *testReplica, 1)
 	for _, r := range c.replicas {
 		charges := 0
 		c.start(r, func(arrow string) error {
-			if r.program == nil || arrow != "after charge" {
+			if r.reads == previous || arrow != "after charge" {
 				return nil
 			}
 			if charges++; charges < 2 {
@@ -81,8 +78,8 @@ func TestEarlierReplicasTakeOver(t *testing.T) {
 			t.Errorf("%s knows %v", r.name, kinds)
 		}
 		for _, kind := range kinds {
-			if !slices.Contains(firstKinds, kind) {
-				t.Errorf("the log of %s, of the first release, holds an entry of the kind %s", r.name, kind)
+			if kind == "need" {
+				t.Errorf("the log of %s, of the previous release, holds a requirement", r.name)
 			}
 		}
 	}
@@ -121,11 +118,11 @@ func (c *testCluster) until(what string, holds func() bool) {
 	}
 }
 
-// need asks whoever leads to write something that came later.
-func (c *testCluster) need() (err error) {
+// raiseVersion asks the leader to raise the version of the log.
+func (c *testCluster) raiseVersion() (err error) {
 	c.t.Helper()
 	c.onLeader(func(l *testReplica) error {
-		err = l.store.Need(something)
+		err = l.store.RequireLogVersion()
 		if MayHaveMoved(err) {
 			return err
 		}
@@ -134,34 +131,34 @@ func (c *testCluster) need() (err error) {
 	return err
 }
 
-// What came later is written when all replicas know it: not while one is of an earlier
+// The log's version is raised when all replicas can read it: not while one is of an earlier
 // release, nor while one does not answer, unless it has been away for long. That one gets
 // nothing when it comes back, until it is upgraded; and from then on it does not start as the
 // earlier release.
-func TestWhatCameLaterWaitsForAll(t *testing.T) {
+func TestANewLogVersionWaitsForAllReplicas(t *testing.T) {
 	t.Parallel()
-	c := newMixedCluster(t, nil, 4, later, later, firstRelease)
+	c := newMixedCluster(t, nil, 4, current, current, previous)
 	old := c.replicas[2]
-	if err := c.need(); err == nil || err.Error() != "coordinator c3 runs an early version of dploda, which does not know something that came later: upgrade it first (this one runs dploda v0.3.0)" {
+	if err := c.raiseVersion(); err == nil || !strings.HasPrefix(err.Error(), "coordinator c3 still runs dploda ") {
 		t.Fatalf("with an early version in the cluster: %v", err)
 	}
 	old.kill()
 	c.until("c3 is missed", func() bool {
-		err := c.need()
-		return err != nil && strings.HasPrefix(err.Error(), "coordinator c3 does not answer, and may run a version that does not know something that came later: start it, remove it with 'dploda replicas remove c3-")
+		err := c.raiseVersion()
+		return err != nil && strings.HasPrefix(err.Error(), "coordinator c3 does not answer, and may not be upgraded yet: start it, remove it with 'dploda replicas remove c3-")
 	})
 	for _, r := range c.replicas[:2] {
 		r.store.silenceLimit = time.Millisecond
 	}
-	if err := c.need(); err != nil {
+	if err := c.raiseVersion(); err != nil {
 		t.Fatalf("with one that is gone: %v", err)
 	}
-	if needs := c.replicas[0].store.Jobs().Needs; !slices.Equal(needs, []jobs.Need{{What: something, Version: "v0.3.0"}}) {
-		t.Errorf("the cluster needs %v", needs)
+	if v := c.replicas[0].store.Jobs().LogVersion(); v != current {
+		t.Errorf("the log has version %d", v)
 	}
 
 	old.open(false, old.port.Addr())
-	const why = "coordinator c3 runs an early version of dploda, which does not know something that came later, and the cluster, which runs dploda v0.3.0, uses it: upgrade c3"
+	why := fmt.Sprintf("coordinator c3 runs dploda %s, which is too old for this cluster: upgrade c3 to dploda %[1]s", buildinfo.Version)
 	c.until("c3 is refused", func() bool {
 		return slices.Contains(c.replicas[0].port.RaftLayer().Refused(), why) || slices.Contains(c.replicas[1].port.RaftLayer().Refused(), why)
 	})
@@ -174,19 +171,18 @@ func TestWhatCameLaterWaitsForAll(t *testing.T) {
 		t.Errorf("the early version was given %v", kinds)
 	}
 
-	old.program = later
+	old.reads = current
 	old.open(false, old.port.Addr())
 	c.until("c3 has caught up", func() bool { _, ok := old.store.Jobs().Workers["w"]; return ok })
 	old.kill()
-	old.program = earlier
-	port, err := peer.Listen(peer.Options{Listen: "127.0.0.1:0", Identity: old.id, Program: old.program})
+	port, err := peer.Listen(peer.Options{Listen: "127.0.0.1:0", Identity: old.id, Reads: previous})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer port.Close()
 	_, err = OpenReplica(old.dir, nil, Cluster{Name: old.name, Port: port, Timings: testTimings})
-	want := "the ledger in " + filepath.Join(old.dir, ledgerFolder) + " holds something that came later, which came with dploda v0.3.0 and which this version, v0.2.0, does not know: start that version or a later one"
-	if err == nil || err.Error() != want {
+	want := fmt.Sprintf("holds version %d of the cluster's log, which dploda %s cannot read", current, buildinfo.Version)
+	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("as an earlier release it starts with %v", err)
 	}
 }
@@ -195,9 +191,9 @@ func TestWhatCameLaterWaitsForAll(t *testing.T) {
 // is cut off before it gets what follows.
 func TestConnectionsEndWithWhatTheyLack(t *testing.T) {
 	t.Parallel()
-	c := newMixedCluster(t, nil, 4, later, later, earlier)
+	c := newMixedCluster(t, nil, 4, current, current, previous)
 	c.onLeader(func(l *testReplica) error { // as if c3 had said that it knows it
-		_, err := l.store.ProposeJob(jobs.Need{What: something, Version: "v0.3.0"})
+		_, err := l.store.ProposeJob(jobs.Require(current, "v0.3.0"))
 		return errors.Join(err, func() error {
 			_, err := l.store.ProposeJob(jobs.Meet{Worker: "w"})
 			return err
@@ -208,4 +204,16 @@ func TestConnectionsEndWithWhatTheyLack(t *testing.T) {
 	if kinds := kindsIn(t, c.replicas[2].dir); slices.Contains(kinds, "meet") {
 		t.Errorf("it was given %v", kinds)
 	}
+}
+
+func TestACarriedLedgerKeepsThePreviousReleaseOut(t *testing.T) {
+	t.Parallel()
+	x := newTrial(t, nil, 4, 3)
+	stopAfter(x, "after commit", 2)
+	authority, err := certs.NewAuthority()
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &testCluster{t: t, authority: authority, from: &Origin{State: x.dir}}
+	c.until("the log has this release's version", c.add("c1", true).store.LogIsCurrent)
 }

@@ -237,14 +237,6 @@ paths:
       responses:
         "200": {description: The check so far, content: {application/json: {schema: {$ref: "#/components/schemas/ImageCheck"}}}}
         default: {$ref: "#/components/responses/Problem"}
-  /v1/workers/require-proof:
-    post:
-      tags: [nodes]
-      operationId: requireProof
-      summary: Make every worker prove that it holds a job's private images; this cannot be undone
-      responses:
-        "200": {$ref: "#/components/responses/Done"}
-        default: {$ref: "#/components/responses/Problem"}
   /v1/tokens:
     post:
       tags: [nodes]

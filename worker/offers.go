@@ -42,7 +42,7 @@ func (s *session) hello() (*nats.Msg, error) {
 	last := len(hellos) - 1
 	m := &nats.Msg{Data: hellos[last]}
 	if s.data.HeadersSupported() { // a site's own servers may have them switched off
-		m.Header = wire.Program{Version: s.o.Version, Segments: true, Proves: s.o.Digests != nil, ClassCounts: true, UnitCoins: true}.AddTo(wire.OfferHeader(hellos[:last]))
+		m.Header = wire.AddVersion(wire.OfferHeader(hellos[:last]), s.o.Version)
 	}
 	return m, nil
 }

@@ -82,7 +82,7 @@ type Options struct {
 	Digests func(challenge []byte, inquiry bool) ([][32]byte, error)
 
 	// Better are further kinds that the worker can compute on, all of which it prefers to Kind,
-	// the best first. The coordinator takes one. Those of earlier versions hear of Kind alone.
+	// the best first. The coordinator takes one. Through a server without headers it hears of Kind alone.
 	Better []Offer
 
 	// Sound, if given, tells after a failure of a task whether the device still computes. If

@@ -43,9 +43,6 @@ func ledgerAhead(ctx context.Context, c *api.Client, base string) *admission.Clu
 
 // specHere is a job's config with its base on this machine, or nil.
 func specHere(j api.Job, base string) *config.RunSpec {
-	if j.Config == "" { // an earlier release
-		return nil
-	}
 	spec, err := config.ParseRun("job "+j.Name, []byte(j.Config), nil)
 	if err != nil || pretrained.IsBuiltin(spec.Base) {
 		return spec
@@ -93,10 +90,6 @@ func nextSteps(cmd *cobra.Command, d *draft.Draft, row forecast.Row, path string
 // checkBudget refuses a run that the cluster's ledger would not admit when its turn comes.
 func (f *submitFlags) checkBudget(cmd *cobra.Command, c *api.Client, spec *config.RunSpec, replaced []api.Job) error {
 	l := ledgerAhead(cmd.Context(), c, spec.Base)
-	if errors.As(l.Err, new(api.Refused)) {
-		f.note(cmd, "the coordinators are too old to be asked for the budget; the job itself will find out")
-		return nil
-	}
 	if l.Err != nil {
 		return l.Err
 	}

@@ -55,7 +55,7 @@ func addCommands(root *cobra.Command) {
 	add(computing(newWorker()), "worker --identity site/w1 --join c1:7400 --data /srv/images")
 	add(newCerts(), "certs init site --coordinators c1,c2,c3 --workers w1,w2 --operators ana", "certs issue site --role worker --name w3", "certs show site", "certs revoke site w1", "certs nats-config site")
 	add(newToken(), "token create --name w3 --valid 30m")
-	add(newWorkers(), "workers evict w1", "workers readmit w1", "workers require-proof")
+	add(newWorkers(), "workers evict w1", "workers readmit w1")
 	add(newReplicas(), "replicas list", "replicas remove ID", "replicas readdress c2=10.0.0.8:7400 --identity site/c1 --state state")
 	add(newLeader(), "leader transfer")
 	add(newCheckpoint(), "checkpoint list", "checkpoint verify", "checkpoint export backup.dploda", "checkpoint restore backup.dploda --state new-state --newest")

@@ -88,8 +88,5 @@ func localLedgers(ctx context.Context, c *api.Client) (statedir.Others, error) {
 		return statedir.Others{}, err
 	}
 	view, err := clusterView(ctx, c)
-	if errors.As(err, new(api.Refused)) {
-		err = nil // release 0.1.0 sends its ledger in another form
-	}
 	return statedir.Others{Cluster: s.Cluster, Known: view}, err
 }

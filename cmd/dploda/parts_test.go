@@ -82,21 +82,3 @@ func TestNothingIsDrawnTwice(t *testing.T) {
 		same(t, out)
 	})
 }
-
-// TestReleasedProgramsShareAnEvaluation: a released worker cannot take rounds of a training, and a
-// released coordinator hands out none. The job ends all the same.
-func TestReleasedProgramsShareAnEvaluation(t *testing.T) { withEachRelease(t, shareAnEvaluation) }
-
-func shareAnEvaluation(t *testing.T, released string) {
-	for _, old := range []string{"w1", "c1"} {
-		s := planSite(t, 1, 1, false)
-		s.programs[old] = released
-		s.begin()
-		s.ready(1, 1)
-		if j := s.submit("testdata/tiny.yaml"); old == "c1" {
-			s.waitForCompletion(j) // the first release writes no TensorBoard events, which complete looks for
-		} else {
-			s.complete(j)
-		}
-	}
-}

@@ -78,11 +78,10 @@ func onlyAsksForMore(spec config.RunSpec, was *config.RunSpec) bool {
 	return differs && spec.Base == was.Base && spec.Encoder() == was.Encoder() && spec.Hash() == was.Hash()
 }
 
-// spentNothing reports whether a job has ended without a charge or a result. Release 0.1.0
-// tells neither its jobs' configs nor its ledger.
+// spentNothing reports whether a job has ended without a charge or a result.
 func spentNothing(j api.Job, view ledger.View) bool {
 	run, _ := view.Run(ledger.RunID(j.Job))
-	return (j.State == jobs.FailedEnd || j.State == jobs.StoppedAt) && j.ConfigHash != jobs.Hash{} &&
+	return (j.State == jobs.FailedEnd || j.State == jobs.StoppedAt) &&
 		len(j.Stages)+len(j.Checkpoints) == 0 && !statedir.Charged(run)
 }
 

@@ -25,10 +25,6 @@ import (
 func (f *submitFlags) checkImages(cmd *cobra.Command, c *api.Client, q *submission) error {
 	f.note(cmd, "asking every machine for the images")
 	found, err := f.askForImages(cmd.Context(), c, q, q.Config)
-	if errors.Is(err, errors.ErrUnsupported) {
-		f.note(cmd, "the coordinators are too old to be asked; the job itself will find out")
-		return nil
-	}
 	if err != nil {
 		return err
 	}

@@ -3,28 +3,25 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/cluster/jobs"
 )
 
-// releasedVariable lists, like PATH, the programs of the releases whose state folders and clusters
-// today's version goes on with.
+// releasedVariable names the program of the previous release.
 const releasedVariable = "DPLODA_RELEASED"
 
-// withEachRelease runs a test for each of these programs, or skips it.
-func withEachRelease(t *testing.T, test func(t *testing.T, released string)) {
-	programs := filepath.SplitList(os.Getenv(releasedVariable))
-	if len(programs) == 0 {
-		t.Skipf("needs a released program: give its path with %s", releasedVariable)
+// previousRelease returns that program, or skips the test.
+func previousRelease(t *testing.T) string {
+	program := os.Getenv(releasedVariable)
+	if program == "" {
+		t.Skipf("needs the previous release: give its path with %s", releasedVariable)
 	}
 	t.Parallel()
-	for _, program := range programs {
-		t.Run(filepath.Base(program), func(t *testing.T) { test(t, program) })
-	}
+	return program
 }
 
 // upgrade ends a process in order and starts this version in its place.
@@ -65,24 +62,11 @@ func begunBy(t *testing.T, program, config string) string {
 	return out
 }
 
-// kindOf is the kind of device on which a program begins a job.
-func kindOf(t *testing.T, program string) string {
-	t.Helper()
-	p := startProgram(t, program, "version")
-	code := p.wait()
-	kind := regexp.MustCompile(`cpu-f32-\d+`).FindString(p.stdout.String())
-	if code != 0 || kind == "" {
-		t.Fatalf("%s names no kind of device: exit code %d\n%s", program, code, p.stdout.String())
-	}
-	return kind
-}
-
-// TestUpgradeWhileAJobRuns: a cluster of a released version is replaced process by process.
+// TestUpgradeWhileAJobRuns: a cluster of the previous release is replaced process by process.
 // A new worker joins the old leader. The first new coordinator leads both kinds of worker, charges
 // and is killed, and an old one goes on with all that it charged. The job makes the very bits of a run on one machine.
-func TestUpgradeWhileAJobRuns(t *testing.T) { withEachRelease(t, upgradeWhileAJobRuns) }
-
-func upgradeWhileAJobRuns(t *testing.T, released string) {
+func TestUpgradeWhileAJobRuns(t *testing.T) {
+	released := previousRelease(t)
 	config := filepath.Join(t.TempDir(), "long.yaml")
 	long := strings.Replace(string(read(t, longTiny(t, "1"))), "steps: 40,", "steps: 400,", 1)
 	if err := os.WriteFile(config, []byte(long), 0o600); err != nil {
@@ -97,7 +81,7 @@ func upgradeWhileAJobRuns(t *testing.T, released string) {
 	j := s.submit(config)
 	s.released(j, 4)
 
-	s.upgrade("w1") // a coordinator of the first release knows of no choice of kinds
+	s.upgrade("w1")
 	s.ready(3, 2)
 	s.steps(j, 5)
 	first, _ := s.leader()
@@ -106,6 +90,10 @@ func upgradeWhileAJobRuns(t *testing.T, released string) {
 	s.ready(3, 2)
 	s.lead(second)
 	s.steps(j, 5)
+	another := api.SubmitRequest{Job: jobs.ID{1}, Kind: jobs.Pretrain, Config: string(read(t, "testdata/pretrain-tiny.yaml"))}
+	if _, err := s.client.Submit(t.Context(), another); err == nil || !strings.Contains(err.Error(), "still runs dploda") {
+		t.Errorf("a new job during the upgrade: %v", err)
+	}
 	s.killCharging(second)
 	if leads, _ := s.leader(); s.programs[leads] != released {
 		t.Fatalf("%s leads, which was to be killed", leads)
@@ -129,9 +117,7 @@ func upgradeWhileAJobRuns(t *testing.T, released string) {
 	for n := 50; n <= 250; n += 50 { // on a busy machine the end is further away than one wait
 		s.released(j, n)
 	}
-	got, want := s.complete(j), trainedIn(t, begunBy(t, released, config), config, "--device", kindOf(t, released))
-	// Not the curve: the first release keeps none in its checkpoints, so a coordinator that
-	// was away while that release led lacks those steps.
+	got, want := s.complete(j), trainedIn(t, begunBy(t, released, config), config)
 	if got.adapter != want.adapter || got.mixture != want.mixture {
 		t.Error("another model")
 	}
@@ -159,4 +145,16 @@ func (s *site) now(j api.Job) api.Job {
 		return err == nil
 	})
 	return j
+}
+
+// A whole job, with its sampling and its evaluation, is shared by a worker and a coordinator of two releases.
+func TestTwoReleasesShareAJob(t *testing.T) {
+	released := previousRelease(t)
+	for _, old := range []string{"w1", "c1"} {
+		s := planSite(t, 1, 1, false)
+		s.programs[old] = released
+		s.begin()
+		s.ready(1, 1)
+		s.complete(s.submit("testdata/tiny.yaml"))
+	}
 }

@@ -30,21 +30,6 @@ func newWorkers() *cobra.Command {
 				return err
 			}
 			return in.show(cmd, map[string]string{"readmitted": args[0]}, fmt.Sprintf("worker %s may join again\n", args[0]))
-		}), &in, workersNamed(true)),
-		newRequireProof())
-	return cmd
-}
-
-func newRequireProof() *cobra.Command {
-	var f clusterFlags
-	cmd := clusterCommand("require-proof", "Admit to private jobs only workers that prove they hold the images", noArgs, &f, func(cmd *cobra.Command, c *api.Client, _ []string) error {
-		if err := c.RequireProof(cmd.Context()); err != nil {
-			return err
-		}
-		return f.show(cmd, map[string]bool{"proof_required": true}, "every worker must now prove that it holds a job's private images\n")
-	})
-	cmd.Long = `require-proof is the last step in upgrading a cluster that a release before 0.4.0 started; later
-ones require the proof from the start. It takes effect at once and cannot be undone. Workers before
-0.4.0 then serve only public jobs, and such coordinators are refused.`
+		}), &in, workersNamed(true)))
 	return cmd
 }

@@ -18,13 +18,11 @@ import (
 )
 
 // A stage's archive is replicated in chunks. The log names the last one, which lists the hashes of
-// those before it. Releases up to 0.3.0 know archives of one chunk only.
+// those before it.
 const (
 	archiveSection = "archive"
 	chunksSection  = "chunks"
 	chunkBytes     = 16 << 20
-
-	chunkedArchives = "archives in several chunks"
 )
 
 func archivesOf(id jobs.ID) string { return path.Join("jobs", id.String(), "stages") }
@@ -44,7 +42,6 @@ func (r *jobReplica) publish(ctx context.Context, folder *rundir.Folder, stage s
 	w := &chunkWriter{limit: chunkBytes, put: func(sections ...checkpoint.Section) (checkpoint.Ref, error) {
 		return site.Replicas().Publish(ctx, term, archivesOf(r.j.Job), stage, sections, nil)
 	}}
-	w.split = func() error { return site.Need(chunkedArchives) }
 	hash := sha256.New()
 	if err := folder.Archive(io.MultiWriter(w, hash), stage, earlier...); err != nil {
 		return err
@@ -76,10 +73,7 @@ func (r *jobReplica) earlier(ctx context.Context) (archives []io.Reader, err err
 
 // chunkWriter publishes an archive as it is written.
 type chunkWriter struct {
-	put func(...checkpoint.Section) (checkpoint.Ref, error)
-	// split says why the archive must stay one chunk, as during an upgrade. It then grows as far as a
-	// replicated file may.
-	split func() error
+	put   func(...checkpoint.Section) (checkpoint.Ref, error)
 	limit int
 
 	chunk, hashes []byte
@@ -97,14 +91,6 @@ func (w *chunkWriter) Write(p []byte) (int, error) {
 }
 
 func (w *chunkWriter) flush() error {
-	const largest = blobs.MaxBlob - 1<<10 // with room for the file's header
-	if err := w.split(); err != nil {
-		if w.limit == largest {
-			return err
-		}
-		w.limit = largest
-		return nil
-	}
 	ref, err := w.put(checkpoint.Section{Name: archiveSection, Data: w.chunk})
 	w.chunk, w.hashes = w.chunk[:0], append(w.hashes, ref.Hash[:]...)
 	return err

@@ -10,7 +10,6 @@ import (
 	"os"
 	"testing"
 
-	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/internal/storage/rundir"
 )
 
@@ -46,19 +45,5 @@ func TestALargeArchiveIsFetchedAndAdoptedInChunks(t *testing.T) {
 	store, _ := p.n.store.Replicas().Store(archivesOf(j.Job))
 	if chunks, err := store.List(); len(chunks) != 3 {
 		t.Errorf("%d chunks: %v", len(chunks), err)
-	}
-}
-
-func TestAnArchiveStaysWholeDuringAnUpgrade(t *testing.T) {
-	var put []checkpoint.Section
-	w := &chunkWriter{limit: 4, split: func() error { return errors.New("too old") }, put: func(s ...checkpoint.Section) (checkpoint.Ref, error) {
-		put = append(put, s...)
-		return checkpoint.Ref{}, nil
-	}}
-	for range 3 {
-		io.WriteString(w, "tar")
-	}
-	if _, err := w.finish(); err != nil || len(put) != 1 || string(put[0].Data) != "tartartar" {
-		t.Errorf("%q is published: %v", put, err)
 	}
 }

@@ -70,9 +70,9 @@ type CoordinatorOptions struct {
 	authority string      // folder of the authority, if this machine may hold it: see ServeMachine
 	opened    func(*node) // called before it serves
 
-	program  *peer.Introduction // in tests, of another version than this one
-	backoff  time.Duration      // likewise; 0 is minBackoff
-	findTime time.Duration      // likewise; 0 is findTime
+	reads    int           // in tests, of another release: see peer.Options
+	backoff  time.Duration // likewise; 0 is minBackoff
+	findTime time.Duration // likewise; 0 is findTime
 }
 
 // node is a running coordinator.
@@ -140,8 +140,7 @@ func ServeCoordinator(ctx context.Context, o CoordinatorOptions) error {
 	if err != nil {
 		return err
 	}
-	program := cmp.Or(o.program, thisProgram())
-	if n.port, err = peer.Listen(peer.Options{Listen: o.Listen, Advertise: n.self.Port, Identity: n.id, Enroller: n.issuer, Logger: o.Log, Program: program}); err != nil {
+	if n.port, err = peer.Listen(peer.Options{Listen: o.Listen, Advertise: n.self.Port, Identity: n.id, Enroller: n.issuer, Logger: o.Log, Reads: o.reads}); err != nil {
 		return err
 	}
 	defer n.port.Close()
@@ -278,7 +277,7 @@ func (n *node) run(ctx context.Context) error {
 	mux.HandleFunc(http.MethodPut+" "+progressRoute, n.takeProgress)
 	mux.Handle("/", n.inside(api.NewHandler(api.Options{
 		Cluster: n, From: peer.From, Refuse: n.superseded, Admit: n.admit, OwnLog: n.ownLog, Page: newPages(n).steady.Get, Now: time.Now, Log: n.log,
-		RequireProof: n.requireProof, FinishSampling: n.finishSampling, EndedEarly: n.endedEarly, CheckImages: checks.poll, Showing: n.shareProgress,
+		FinishSampling: n.finishSampling, EndedEarly: n.endedEarly, CheckImages: checks.poll, Showing: n.shareProgress,
 	})))
 	group.Go(func() { _ = n.port.Serve(mux) })
 	defer n.port.Close() // before group.Wait
@@ -409,7 +408,7 @@ func (n *node) ask(ctx context.Context) error {
 
 // tellAll puts this coordinator's addresses into log and state, while it leads.
 func (n *node) tellAll(ctx context.Context) error {
-	if err := n.requireProofIfNew(ctx); err != nil {
+	if err := n.versionNewLog(ctx); err != nil {
 		return err
 	}
 	if err := n.store.Node().AddReplica(n.store.Node().ID(), raft.ServerAddress(n.self.Port), membership); err != nil {
@@ -512,4 +511,13 @@ func (n *node) superseded(p certs.Peer) error {
 		return nil
 	}
 	return fmt.Errorf("worker %s has joined with another key than this certificate's, which is no longer valid; to give the name to this machine again, start it with a new token of %s and an empty --identity", p.Name, p.TokenCommand())
+}
+
+// versionNewLog gives a new cluster's log this program's version. It precedes every Announce: a
+// cluster is new until its first one, so no crash leaves a new cluster that looks like an old one.
+func (n *node) versionNewLog(ctx context.Context) error {
+	if len(n.store.Jobs().Replicas) > 0 {
+		return nil
+	}
+	return n.change(ctx, n.store.RequireLogVersion)
 }

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -46,12 +45,8 @@ func (n *node) Propose(ctx context.Context, e jobs.Entry) error {
 		if err := n.checkSampling(job); err != nil {
 			return api.Refused{Err: err}
 		}
-		if err := n.allKnow(ctx, job); err != nil {
-			return err
-		}
-	}
-	if token, ok := e.(jobs.AddToken); ok && token.SamplingOnly {
-		if err := n.change(ctx, func() error { return n.store.Need(samplingTokens) }); err != nil {
+		// The previous release may read its config otherwise.
+		if err := n.change(ctx, n.store.RequireLogVersion); err != nil {
 			return err
 		}
 	}
@@ -61,25 +56,6 @@ func (n *node) Propose(ctx context.Context, e jobs.Entry) error {
 		return n.notLeader()
 	case answer.Err != nil:
 		return api.Refused{Err: answer.Err}
-	}
-	return err
-}
-
-// allKnow refuses a job whose config or base a coordinator could not read, if it came to lead.
-func (n *node) allKnow(ctx context.Context, job jobs.Submit) error {
-	needs, err := needsOf(job)
-	for _, hash := range basesOf(jobs.Job{Submit: job}) {
-		m, lacking := n.manifest(ctx, hash)
-		needs, err = append(needs, fileNeeds(m.Later())...), cmp.Or(err, lacking)
-	}
-	for _, what := range needs {
-		err = cmp.Or(err, n.store.Need(what))
-	}
-	switch {
-	case errors.As(err, new(coordinator.Refusal)):
-		return api.Refused{Err: err}
-	case errors.Is(err, coordinator.ErrDeposed):
-		return n.notLeader()
 	}
 	return err
 }
@@ -123,7 +99,7 @@ func (n *node) AddReplica(ctx context.Context, r api.NewReplica) error {
 	if err := n.Current(ctx); err != nil {
 		return err
 	}
-	if err := n.requireProofIfNew(ctx); err != nil {
+	if err := n.versionNewLog(ctx); err != nil {
 		return err
 	}
 	if err := n.store.Jobs().StaysOut(r.ID); err != nil {

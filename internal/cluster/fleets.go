@@ -13,7 +13,6 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/fleet/natsfleet"
-	"github.com/dploda/dploda/internal/wire"
 )
 
 // fleets keeps one fleet of workers while this coordinator leads: at work on a
@@ -38,7 +37,6 @@ type briefing struct {
 	job         []byte
 	admission   *natsfleet.Admission // nil for public images
 	samplingJob []byte               // for sampling-only workers; nil: they stand by
-	unfit       func(kind string, program wire.Program) string
 }
 
 // of returns the fleet of a job in a term in which this coordinator leads, after
@@ -51,8 +49,7 @@ func (f *fleets) of(term uint64, key jobKey, home home, now []string, b briefing
 	defer f.mu.Unlock()
 	if f.place.term != term || f.place.job != key {
 		f.place = place{term: term, job: key, home: home, now: now, backoff: cmp.Or(f.node.o.backoff, minBackoff)}
-		f.place.move(f.place.first(trusted(f.present()), time.Now()), f.allMove, f.node.log)
-		f.place.welcome(trusted(f.present()), time.Now(), f.allMove)
+		f.place.move(f.place.first(trusted(f.present()), time.Now()), f.node.log)
 	}
 	return f.open(term, key, f.place.now, b)
 }
@@ -72,30 +69,13 @@ func (f *fleets) computedOn() (kinds []string, since time.Time) {
 	return f.place.now, f.place.moved
 }
 
-// note says why a job's workers are not replaced that should be; empty: nothing is in the way.
-func (f *fleets) note() string {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.current == nil || f.job != f.place.job || f.term != f.place.term || f.place.said == "" {
-		return ""
-	}
-	return "other workers could take over the job, and must not yet: " + f.place.said
-}
-
-// allMove is nil once all coordinators can lead a job that others take over.
-func (f *fleets) allMove() error { return f.node.store.Need(otherKinds) }
-
 // move closes the fleet of a job that other workers shall go on with. Whoever needs one asks
 // again, and gets theirs.
 func (f *fleets) move(now time.Time) {
 	if f.current == nil || f.job != f.place.job || f.term != f.place.term {
 		return
 	}
-	if f.place.home.mixes {
-		f.place.welcome(trusted(f.present()), now, f.allMove)
-		return
-	}
-	if !f.place.move(f.place.due(trusted(f.present()), now), f.allMove, f.node.log) {
+	if !f.place.move(f.place.due(trusted(f.present()), now), f.node.log) {
 		return
 	}
 	f.place.moved = now
@@ -114,13 +94,9 @@ func (f *fleets) open(term uint64, key jobKey, kinds []string, b briefing) (flee
 	}
 	f.end(f.term == term)
 	server := f.node.server()
-	var others func() bool
-	if key == f.place.job && f.place.home.mixes {
-		others = func() bool { return f.node.store.Jobs().HasNeed(otherKinds) }
-	}
 	opened, err := natsfleet.Open(natsfleet.Options{
-		OtherKinds: others, Lanes: func(kind string) int { lanes, _ := choice.Lanes(kind); return lanes },
-		Server: server, Run: key, Kinds: kinds, Job: b.job, Admission: b.admission, Unfit: b.unfit, SamplingJob: b.samplingJob, Term: term, Direct: f.node.o.Link == LinkDirect,
+		Mixes: key == f.place.job && f.place.home.mixes, Lanes: func(kind string) int { lanes, _ := choice.Lanes(kind); return lanes },
+		Server: server, Run: key, Kinds: kinds, Job: b.job, Admission: b.admission, SamplingJob: b.samplingJob, Term: term, Direct: f.node.o.Link == LinkDirect,
 		Refused: server.Refused, Logger: f.node.jobLog(jobs.ID(key)), Changed: f.node.countWorker,
 		Lost: func(worker, cause string) { f.node.roster.lose(worker, sentence(errors.New(cause)), time.Now()) },
 	})

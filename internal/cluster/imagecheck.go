@@ -168,8 +168,8 @@ func (c *imageChecks) askCoordinators(ctx context.Context, q api.ImageCheckReque
 			if err == nil {
 				*answer, err = client.CheckImages(ctx, q)
 			}
-			if errors.Is(err, errors.ErrUnsupported) || err == nil && len(answer.Nodes) != 1 {
-				err = errors.New("its version cannot be asked")
+			if err == nil && len(answer.Nodes) != 1 {
+				err = errors.New("its answer is not about one machine")
 			}
 			if err != nil {
 				answer.Nodes = []api.NodeImages{{Name: replica.Name(s.ID), Role: string(certs.Coordinator), State: api.ImagesUnknown, Text: sentence(err)}}

@@ -7,10 +7,11 @@ import (
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/crew"
 	"github.com/dploda/dploda/internal/fleet"
+	"github.com/dploda/dploda/internal/fleet/natsfleet"
 	"github.com/dploda/dploda/internal/process/clock"
 	"github.com/dploda/dploda/internal/storage/rundir"
-	"github.com/dploda/dploda/internal/wire"
 )
 
 // jobReplica is this coordinator as one of those that carry a job out. It implements crew.Replica.
@@ -40,9 +41,6 @@ func (r *jobReplica) Agree(name string, make func() ([]byte, error)) ([]byte, er
 func (r *jobReplica) Kind() (string, error) {
 	for {
 		workers := r.n.fleets.members()
-		if r.n.store.Lacks(severalKinds) {
-			workers = asHeardEarlier(workers)
-		}
 		if kind, settled := commonKind(workers, time.Now()); settled {
 			return kind, nil
 		}
@@ -54,32 +52,6 @@ func (r *jobReplica) Kind() (string, error) {
 			return "", err
 		}
 	}
-}
-
-// KnowsMechanisms reports whether all coordinators derive grids with headroom from a config and,
-// if classCounts, whether all workers can count a score by class.
-func (r *jobReplica) KnowsMechanisms(classCounts bool) bool {
-	for _, m := range r.n.fleets.members() {
-		if classCounts && m.Why == "" && !m.ClassCounts {
-			return false
-		}
-	}
-	return !r.n.store.Lacks(headroom)
-}
-
-// KnowsUnitCoins reports whether all coordinators and workers select a guide's units by all their images.
-func (r *jobReplica) KnowsUnitCoins() bool {
-	for _, m := range r.n.fleets.members() {
-		if m.Why == "" && !m.UnitCoins {
-			return false
-		}
-	}
-	return !r.n.store.Lacks(unitCoins)
-}
-
-// KeepOut is called before Fleet, with why a worker must not join the job.
-func (r *jobReplica) KeepOut(why func(kind string, program wire.Program) string) {
-	r.briefing.unfit = why
 }
 
 // Fleet implements crew.Replica.
@@ -166,4 +138,11 @@ func (r *jobReplica) adopt(ctx context.Context, folder *rundir.Folder, stage str
 		return err
 	}
 	return folder.Adopt(stage, archive, f.Size)
+}
+
+var _ crew.Verifier = (*jobReplica)(nil)
+
+// RequireProof implements crew.Verifier.
+func (r *jobReplica) RequireProof(challenge []byte, digest [32]byte) {
+	r.briefing.admission = &natsfleet.Admission{Challenge: challenge, Digest: digest}
 }

@@ -49,17 +49,19 @@ func (n *node) work(ctx context.Context) error {
 			}
 			swept = time.Now()
 		}
+		wait := sweepEvery
 		if _, leads := n.store.Leads(); leads && len(view.Queue) > 0 {
 			err := n.begin(view)
 			if err == nil || errors.Is(err, coordinator.ErrDeposed) {
 				continue
 			}
-			n.log.Error("the next job cannot begin", "cause", err)
+			n.note("the next job cannot begin: " + sentence(err))
+			wait = tryAgain
 		}
 		select {
 		case <-ctx.Done():
 		case <-changed:
-		case <-time.After(sweepEvery):
+		case <-time.After(wait):
 		}
 	}
 	return nil
@@ -94,6 +96,11 @@ func (n *node) sweepParts() (err error) {
 // begin begins the first job of the queue; its run in the ledger has its id.
 func (n *node) begin(view jobs.View) error {
 	j, _ := view.Job(view.Queue[0])
+	if !j.Begun { // a coordinator of the previous release may be unable to go on with what this one begins
+		if err := n.store.RequireLogVersion(); err != nil {
+			return err
+		}
+	}
 	e := jobs.Begin{Job: j.Job}
 	if j.Kind == jobs.Run {
 		e.Run = j.Job

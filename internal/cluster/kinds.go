@@ -108,22 +108,6 @@ func commonKind(workers []natsfleet.Member, now time.Time) (best string, settled
 	}), settled
 }
 
-// severalKinds is what earlier coordinators do not know. They hear of the last kind that a worker
-// offers, and release 0.1.0 gives a job up that began on a later one than cpu-f32-2. The log
-// is not marked with it: every job would bar the way back to them.
-const severalKinds = "that a worker offers several kinds of device"
-
-// asHeardEarlier are workers as such a coordinator sees them.
-func asHeardEarlier(workers []natsfleet.Member) []natsfleet.Member {
-	workers = slices.Clone(workers)
-	for i, m := range workers {
-		if kinds := m.Kinds(); len(kinds) > 0 {
-			workers[i].Kind, workers[i].Offered = kinds[len(kinds)-1], ""
-		}
-	}
-	return workers
-}
-
 // minBackoff is how long other workers must have been the better ones before they take over a
 // job: a process that starts again is back by then. The next time it is twice as long, so that
 // those who take over have the time to ask again after they were refused. Where the job goes on
@@ -133,10 +117,6 @@ const (
 	minBackoff = 20 * time.Second
 	maxBackoff = 10 * time.Minute
 )
-
-// otherKinds is what release 0.1.0 does not know: its coordinators give a job up whose step
-// under way was planned for another kind of device than it began on.
-const otherKinds = "that a job goes on on another kind of device"
 
 // place is where a job is computed while one coordinator leads.
 type place struct {
@@ -150,8 +130,7 @@ type place struct {
 	failures int           // times that the job's own workers have gone since one of them was ready
 	backoff  time.Duration // the first; see minBackoff
 	changes  int
-	said     string    // why others cannot take over
-	moved    time.Time // when they did
+	moved    time.Time // when others took over
 }
 
 // first is on which kinds the job begins: those of the workers that have waited for it, if its own
@@ -180,9 +159,6 @@ func (p *place) due(workers []natsfleet.Member, at time.Time) []string {
 		}
 		p.next, p.since = next, at
 	}
-	if slices.Equal(next, p.now) {
-		p.said = ""
-	}
 	wait := p.backoff << min(p.changes, 1)
 	if goesOn {
 		wait = max(wait, min(p.backoff<<min(p.changes, 10), maxBackoff))
@@ -193,33 +169,14 @@ func (p *place) due(workers []natsfleet.Member, at time.Time) []string {
 	return next
 }
 
-// welcome asks may, if the job mixes and a worker is there that has none of its kinds.
-func (p *place) welcome(workers []natsfleet.Member, at time.Time, may func() error) {
-	if !p.home.mixes {
-		return
-	}
-	p.said = ""
-	if slices.ContainsFunc(workers, func(m natsfleet.Member) bool { return m.Kind != "" && there(m, at) && !offers(m, p.now) }) {
-		if err := may(); err != nil {
-			p.said = err.Error()
-		}
-	}
-}
-
-// move brings the job to other kinds, unless may says why not. It reports whether it did.
-func (p *place) move(to []string, may func() error, log *slog.Logger) bool {
+// move brings the job to other kinds, and reports whether they differ from its present ones.
+func (p *place) move(to []string, log *slog.Logger) bool {
 	if slices.Equal(to, p.now) {
 		return false
 	}
-	if err := may(); err != nil {
-		if p.said != err.Error() {
-			p.said = err.Error()
-			log.Warn("other workers could take over the job, and must not yet", "cause", err)
-		}
-		return false
-	}
 	log.Warn("other workers take over the job", "computed on", p.now, "from now on", to)
-	p.now, p.failures, p.said = to, 0, ""
+	p.now = to
+	p.failures = 0
 	p.changes++
 	return true
 }

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -118,7 +117,6 @@ func TestWhatAJobIsComputedOn(t *testing.T) {
 		{"most have nothing else", offering("cpu-bf16-1", "cpu-bf16-1", float32s), "cpu-f32-3"},
 		{"none has float32", offering("cpu-bf16-1", "cpu-bf16-1", "cpu-bf16-amx-1"), "cpu-bf16-1"},
 		{"a GPU beside bfloat16", offering(zen, zen, gpuKind), gpuKind},
-		{"a coordinator is not upgraded", asHeardEarlier(offering(zen, xeon)), cpu},
 		{"nobody is there", nil, ""},
 		{"the first has just come", []natsfleet.Member{worker(cpu, time.Second, "")}, ""},
 		{"nobody else came", []natsfleet.Member{worker(cpu, gathering, "")}, cpu},
@@ -184,29 +182,20 @@ func TestOthersTakeOverAfterAWhile(t *testing.T) {
 	begin := time.Now()
 	p := place{home: home{kinds: []string{gpuKind}}, now: []string{gpuKind}, backoff: time.Minute}
 	gpu, cpu := natsfleet.Member{Kind: gpuKind}, natsfleet.Member{Kind: "cpu-f32-2"}
-	var logged logs
-	log := slog.New(slog.NewTextHandler(&logged, nil))
-	may := errors.New("coordinator c2 does not know")
-	all := func() error { return may }
 	for _, c := range []struct {
 		seconds int
 		worker  natsfleet.Member
 		moves   bool
 	}{
 		{0, gpu, false}, {10, cpu, false}, {60, cpu, false}, {65, gpu, false}, // it was back in time
-		{70, cpu, false}, {129, cpu, false}, {130, cpu, false}, {132, cpu, false}, {134, cpu, true}, {135, cpu, false},
+		{70, cpu, false}, {129, cpu, false}, {130, cpu, true}, {135, cpu, false},
 		{140, gpu, false}, {200, gpu, false}, {259, gpu, false}, {260, gpu, true},
 	} {
 		at := begin.Add(time.Duration(c.seconds) * time.Second)
-		if c.worker.Asked = at; c.seconds == 134 { // all coordinators are upgraded
-			may = nil
-		}
-		if got := p.move(p.due([]natsfleet.Member{c.worker}, at), all, log); got != c.moves {
+		c.worker.Asked = at
+		if got := p.move(p.due([]natsfleet.Member{c.worker}, at), slog.New(slog.DiscardHandler)); got != c.moves {
 			t.Errorf("after %d s: %t, on %v", c.seconds, got, p.now)
 		}
-	}
-	if n := logged.count("must not yet"); n != 1 {
-		t.Errorf("why others must not take over is said %d times:\n%s", n, logged.String())
 	}
 	cpu.Asked = begin
 	for _, c := range []struct {
@@ -224,7 +213,6 @@ func TestOthersTakeOverAfterAWhile(t *testing.T) {
 func TestAGPUThatCannotPrepareTheJob(t *testing.T) {
 	const day, turn, preparing = 24 * time.Hour, 2 * time.Second, 6 * time.Second
 	p := place{home: home{kinds: []string{gpuKind}}, now: []string{gpuKind}, backoff: minBackoff}
-	may := func() error { return nil }
 	begin, computed, longest, stood := time.Now(), time.Duration(0), time.Duration(0), time.Duration(0)
 	for since := time.Duration(0); since < day; since += turn {
 		at := begin.Add(since)
@@ -238,7 +226,7 @@ func TestAGPUThatCannotPrepareTheJob(t *testing.T) {
 			gpu.Why = ""
 		}
 		longest = max(longest, stood)
-		p.move(p.due([]natsfleet.Member{cpu, gpu}, at), may, slog.New(slog.DiscardHandler))
+		p.move(p.due([]natsfleet.Member{cpu, gpu}, at), slog.New(slog.DiscardHandler))
 	}
 	if computed < day*8/10 || longest > 2*time.Minute {
 		t.Errorf("of %v the job is computed for %v, and stands still for up to %v", day, computed, longest)
@@ -344,46 +332,31 @@ func TestWorkersOfAnotherKindFinishAJob(t *testing.T) {
 	}
 }
 
-// TestWorkersOfTwoVersionsShareAJob: one that offers the newest arithmetic and the earlier one
-// computes on the earlier, beside a worker or for a coordinator that knows no other.
-func TestWorkersOfTwoVersionsShareAJob(t *testing.T) {
+// A worker that offers several arithmetics computes on the one that all offer.
+func TestWorkersWithDifferentOffersShareAJob(t *testing.T) {
 	t.Parallel()
-	const old = "cpu-f32-2"
-	for name, earlier := range map[string]func(*testSite) (workers int){
-		"worker": func(s *testSite) int {
-			s.pretender("w2", old)
-			return 2
-		},
-		"coordinator": func(s *testSite) int {
-			s.coordinator("c2", earlyFollower)
-			s.eventually("both are there", func() bool { return len(s.status().Replicas) == 2 })
-			return 1
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			s := newTestSite(t)
-			s.upgradedCoordinator(nil)
-			s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
-			s.worker("w1", "")
-			workers := earlier(s)
-			ready := func(kind string) (n int) {
-				for _, w := range s.status().Workers {
-					if w.State == api.WorkerReady && strings.HasPrefix(w.Kind, kind) {
-						n++
-					}
-				}
-				return n
+	offers := choice.Process().Kinds()
+	common := offers[len(offers)-1]
+	s := newTestSite(t)
+	s.coordinator("c1", nil)
+	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
+	s.worker("w1", "")
+	s.pretender("w2", common)
+	ready := func(kind string) (n int) {
+		for _, w := range s.status().Workers {
+			if w.State == api.WorkerReady && strings.HasPrefix(w.Kind, kind) {
+				n++
 			}
-			s.eventually("all wait for a job", func() bool { return ready("cpu") == workers && ready(choice.Current().Kind()) == 1 })
-			j := s.submit(s.images(20), absolute(t, testBase), 400)
-			s.eventually("a step is planned", func() bool { return len(s.arithmetics(j.Job)) > 0 })
-			if got := s.arithmetics(j.Job); !got[old] {
-				t.Fatalf("the plans name %v", got)
-			}
-			s.eventually("all compute on "+old, func() bool { return ready(old) == workers })
-		})
+		}
+		return n
 	}
+	s.eventually("both wait for a job", func() bool { return ready("cpu") == 2 })
+	j := s.submit(s.images(20), absolute(t, testBase), 400)
+	s.eventually("a step is planned", func() bool { return len(s.arithmetics(j.Job)) > 0 })
+	if got := s.arithmetics(j.Job); !got[common] {
+		t.Fatalf("the plans name %v", got)
+	}
+	s.eventually("both compute on "+common, func() bool { return ready(common) == 2 })
 }
 
 // TestAJobGoesOnWithOtherWorkers: its GPUs leave in the middle of it, and processors take over; when
@@ -487,25 +460,4 @@ func TestWorkersThatCouldTakeOverReachTheLeader(t *testing.T) {
 	if !n.reachedByWorkers() || !closed {
 		t.Errorf("others took over: %t, and are not waited for", closed)
 	}
-}
-
-// TestStatusSaysWhyNobodyTakesOver: a job waits for its own workers beside others as long as a
-// coordinator of the first release is there, which only an operator can end.
-func TestStatusSaysWhyNobodyTakesOver(t *testing.T) {
-	t.Parallel()
-	s := newTestSite(t)
-	s.upgradedCoordinator(func(o *CoordinatorOptions) { o.backoff = 100 * time.Millisecond })
-	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
-	s.coordinator("c2", earlyFollower)
-	s.eventually("both are there", func() bool { return len(s.status().Replicas) == 2 })
-	gpu := s.pretender("w1", gpuKind)
-	s.eventually("the GPU is there", func() bool { return s.workerText("w1") == "ready: " })
-	j := s.submit(s.images(20), absolute(t, testBase), 400)
-	s.eventually("the GPU computes", func() bool { return s.arithmetics(j.Job)[gpuKind] })
-	s.pretender("w2", choice.Current().Kind())
-	s.eventually("the processor is kept out", func() bool { return strings.Contains(s.workerText("w2"), "this run computes on "+gpuKind) })
-	gpu.stop()
-	s.eventually("the status says why", func() bool {
-		return strings.Contains(strings.Join(s.status().Notes, "\n"), "other workers could take over the job, and must not yet: coordinator c2 runs an early version of dploda")
-	})
 }

@@ -39,7 +39,7 @@ func newNode(t *testing.T) (*node, *certs.Authority) {
 		t.Fatal(err)
 	}
 	n := &node{o: CoordinatorOptions{State: t.TempDir(), Bus: "127.0.0.1:0"}, log: slog.New(slog.DiscardHandler), id: id}
-	if n.port, err = peer.Listen(peer.Options{Listen: "127.0.0.1:0", Identity: id, Program: thisProgram()}); err != nil {
+	if n.port, err = peer.Listen(peer.Options{Listen: "127.0.0.1:0", Identity: id}); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { n.port.Close() })

@@ -115,7 +115,7 @@ func (n *node) shownProgress(running jobs.ID, quorum bool) *api.Progress {
 }
 
 const (
-	progressRoute = "/replica/progress" // earlier releases do not know it
+	progressRoute = "/replica/progress"
 	shareTime     = 500 * time.Millisecond
 	maxProgress   = 1 << 14 // bytes
 )

@@ -3,7 +3,6 @@ package cluster
 import (
 	"encoding/json"
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 
@@ -45,14 +44,14 @@ func (s *testSite) askForJob(name string, digests func([]byte, bool) ([][32]byte
 	return job, refusal
 }
 
-func TestANewClusterRefusesWorkersWithoutTheImages(t *testing.T) {
+func TestAClusterRefusesWorkersWithoutTheImages(t *testing.T) {
 	t.Parallel()
 	s := newTestSite(t)
 	s.coordinator("c1", nil)
 	s.register()
 	s.submit(s.images(20), absolute(t, testBase), 2)
-	if job, err := s.askForJob("w1", nil); job != nil || !strings.Contains(err.Error(), "upgrade it") {
-		t.Errorf("a worker that claims an earlier version: %v", err)
+	if job, err := s.askForJob("w1", nil); job != nil || !strings.Contains(err.Error(), "cannot prove") {
+		t.Errorf("a worker that offers no proof: %v", err)
 	}
 	job, err := s.askForJob("w2", func(body []byte, _ bool) ([][32]byte, error) {
 		var c crew.Challenge
@@ -61,45 +60,5 @@ func TestANewClusterRefusesWorkersWithoutTheImages(t *testing.T) {
 	})
 	if job != nil || !strings.Contains(err.Error(), "are not the coordinator's") {
 		t.Errorf("a worker that answers from the challenge alone: %v", err)
-	}
-}
-
-// upgradedCoordinator starts c1 in a cluster that an earlier release founded. Only such a cluster
-// admits coordinators that do not know the proof.
-func (s *testSite) upgradedCoordinator(change func(*CoordinatorOptions)) {
-	s.t.Helper()
-	earlier := thisProgram()
-	earlier.Knows = slices.DeleteFunc(earlier.Knows, func(what string) bool { return what == proofRequired })
-	p, o := s.coordinator("c1", func(o *CoordinatorOptions) { o.program = earlier })
-	s.eventually("c1 is ready", func() bool { return p.log.count("coordinator ready") > 0 })
-	p.stop()
-	o.program = nil
-	if change != nil {
-		change(&o)
-	}
-	s.start(serveWith(o))
-}
-
-func TestAnOlderClusterTurnsTheProofOn(t *testing.T) {
-	t.Parallel()
-	s := newTestSite(t)
-	s.upgradedCoordinator(nil)
-	s.register()
-	s.submit(s.images(20), absolute(t, testBase), 2)
-	sent, err := s.askForJob("w1", nil)
-	if sent == nil {
-		t.Fatal("an earlier worker is refused during the upgrade: ", err)
-	}
-	s.eventually("the status names the step", func() bool { return slices.Contains(s.status().Notes, proofOptionalNote) })
-	if err := s.client.RequireProof(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if job, _ := s.askForJob("w2", nil); job != nil || slices.Contains(s.leaderStatus().Notes, proofOptionalNote) {
-		t.Error("the proof is still optional")
-	}
-	if job, _ := s.askForJob("w3", func([]byte, bool) ([][32]byte, error) {
-		return [][32]byte{[32]byte(sent.Fingerprint), [32]byte(sent.DataKey)}, nil
-	}); job != nil {
-		t.Error("what a worker was sent before serves as a proof")
 	}
 }

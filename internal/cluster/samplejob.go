@@ -17,9 +17,6 @@ import (
 	"github.com/dploda/dploda/pipeline/sampling"
 )
 
-// sampleJobs is a Need: releases up to 0.5.0 refuse these kinds.
-const sampleJobs = "jobs that sample or retrain"
-
 // sample carries out a sampling or a retraining.
 func (n *node) sample(ctx context.Context, j jobs.Job) (string, error) {
 	spec, err := config.ParseSampleJob(j.Config)

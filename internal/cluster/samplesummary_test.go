@@ -49,7 +49,7 @@ func TestASamplingJobTellsTheTruthOfItsResult(t *testing.T) {
 
 	// Of three chunks, the damaged one is met only while an answer is under way.
 	store := must(n.store.Replicas().Store(archivesOf(short.Job)))
-	w := &chunkWriter{limit: 1, split: func() error { return nil }, put: func(sections ...checkpoint.Section) (checkpoint.Ref, error) { return store.Put("long", sections) }}
+	w := &chunkWriter{limit: 1, put: func(sections ...checkpoint.Section) (checkpoint.Ref, error) { return store.Put("long", sections) }}
 	for b := range byte(3) {
 		must(w.Write([]byte{b}))
 	}

@@ -7,9 +7,6 @@ import (
 	"github.com/dploda/dploda/internal/fleet/natsfleet"
 )
 
-// samplingTokens is a Need: releases up to 0.5.0 cannot read such a token.
-const samplingTokens = "tokens for sampling only"
-
 const onlySamplersNote = "all workers are for sampling only, and this part of the job needs one that holds the images: start one"
 
 var _ crew.Sharer = (*jobReplica)(nil)

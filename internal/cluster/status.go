@@ -11,7 +11,10 @@ import (
 	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/cluster/replica"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/fleet/natsfleet"
 	"github.com/dploda/dploda/internal/network/admin"
+	"github.com/dploda/dploda/internal/process/buildinfo"
 	"github.com/dploda/dploda/internal/report/page"
 )
 
@@ -28,9 +31,6 @@ func (n *node) Status() api.Status {
 		s.Away = n.roster.away(s)
 		if len(s.Away) == 0 && n.onlySamplers() {
 			s.Notes = append(s.Notes, onlySamplersNote)
-		}
-		if len(view.Replicas) > 0 && !view.HasNeed(proofRequired) {
-			s.Notes = append(s.Notes, proofOptionalNote)
 		}
 	} else {
 		s.Lost = n.roster.copied()
@@ -165,9 +165,6 @@ func (n *node) ownNotes() (notes []string) {
 		notes = append(notes, lost.Error())
 	}
 	notes = append(notes, n.port.RaftLayer().Refused()...)
-	if note := n.fleets.note(); note != "" {
-		notes = append(notes, note)
-	}
 	if note, long := longLedger(n.store.View().Entries); long {
 		notes = append(notes, note)
 	}
@@ -189,4 +186,14 @@ func (n *node) ownNotes() (notes []string) {
 		notes = append(notes, fmt.Sprintf("coordinator %s lacks what jobs may need: %s", n.id.Name, sentence(missing)))
 	}
 	return append(notes, n.secrets...)
+}
+
+// whyOut explains why a worker cannot join, and names both versions if they differ.
+func whyOut(m natsfleet.Member) string {
+	why := terminal.Harmless(m.Why) // a worker wrote it
+	if m.Version == "" || m.Version == buildinfo.Version {
+		return why
+	}
+	return fmt.Sprintf("%s (it runs dploda %s, and the coordinator dploda %s: upgrade the older one)",
+		why, m.Version, buildinfo.Version)
 }

@@ -8,9 +8,8 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/bases"
-	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/fleet/natsfleet"
+	"github.com/dploda/dploda/internal/process/buildinfo"
 )
 
 func TestTwoFullDisksAreTwoLines(t *testing.T) {
@@ -62,16 +61,12 @@ func TestRosterNamesWhoIsLost(t *testing.T) {
 	expect(&follower, 25*time.Hour, ready("a", "c"), "")
 }
 
-// What a later release may write into a job stands for what this one writes for an earlier worker.
-func TestAWorkerThatCannotReadTheJobIsTooOld(t *testing.T) {
-	_, key := config.ParseRun("the job's config", []byte("name: x\nmoons: 2\n"), nil)
-	_, file := bases.Parse([]byte("dploda base 1\nmoons.safetensors 1\n"))
-	for _, err := range []error{key, file} {
-		if got := whyOut(natsfleet.Member{Version: "v1", Why: "the tasks could not be prepared: " + err.Error()}); !strings.HasPrefix(got, "dploda v1 is too old for this job: upgrade to dploda ") {
-			t.Error(got)
-		}
+func TestARefusedWorkerOfAnotherVersionIsNamed(t *testing.T) {
+	const why = "the job's config: unknown key moons"
+	if got := whyOut(natsfleet.Member{Version: "v0", Why: why}); !strings.HasPrefix(got, why+" (it runs dploda v0, and the") {
+		t.Error(got)
 	}
-	if got := whyOut(natsfleet.Member{Why: "its images differ"}); got != "its images differ" {
+	if got := whyOut(natsfleet.Member{Version: buildinfo.Version, Why: why}); got != why {
 		t.Error(got)
 	}
 }

@@ -11,46 +11,61 @@ import (
 	"github.com/dploda/dploda/internal/cluster/replica"
 )
 
-// earlyFollower introduces itself as the first release. It starts no election, however busy the
-// machine is: as the leader it would act as today's program.
-func earlyFollower(o *CoordinatorOptions) {
-	o.program, o.Timings = &peer.Introduction{}, replica.Timings{Heartbeat: time.Hour, Lease: time.Hour}
+// previousFollower passes for the previous release. It starts no election, however busy the machine is.
+func previousFollower(o *CoordinatorOptions) {
+	o.reads = peer.LogVersion - 1
+	o.Timings = replica.Timings{Heartbeat: time.Hour, Lease: time.Hour}
 }
 
-// A config with a key that a coordinator of an earlier release does not know is refused as long
-// as there is one, with a sentence that names both; afterwards no such coordinator gets in.
-func TestJobsWaitForCoordinatorsThatKnowTheirKeys(t *testing.T) {
+func TestNewJobsWaitUntilAllCoordinatorsAreUpgraded(t *testing.T) {
 	t.Parallel()
 	s := newTestSite(t)
-	today := &peer.Introduction{Version: "v0.3.0", Knows: []string{"the key finetune.warmup of a run's config"}}
+	founder, o := s.coordinator("c1", func(o *CoordinatorOptions) { o.reads = peer.LogVersion - 1 })
+	s.eventually("c1 is ready", func() bool { return founder.log.count("coordinator ready") > 0 })
+	founder.stop()
 	nodes := make(chan *node, 1)
-	s.coordinator("c1", func(o *CoordinatorOptions) {
-		o.program, o.opened = today, func(n *node) { nodes <- n }
-	})
+	o.reads = 0
+	o.opened = func(n *node) { nodes <- n }
+	s.start(serveWith(o))
 	first := <-nodes
-	second, o := s.coordinator("c2", earlyFollower)
+	second, o := s.coordinator("c2", previousFollower)
 	s.eventually("both are there", func() bool { return len(s.status().Replicas) == 2 })
 
-	job := jobs.Submit{Job: jobs.ID{7}, Name: "warm", Kind: jobs.Run, Config: "name: warm\nfinetune:\n  steps: 3\n  warmup: 2\n", By: "op", Time: 1}
-	const refused = "coordinator c2 runs an early version of dploda, which does not know the key finetune.warmup of a run's config: upgrade it first (this one runs dploda v0.3.0)"
-	s.eventually("an early version is in the way", func() bool {
+	const refused = "coordinator c2 still runs dploda "
+	job := jobs.Submit{Job: jobs.ID{7}, Name: "toy", Kind: jobs.Run, Config: "toy", By: "op", Time: 1}
+	s.eventually("a new job is refused", func() bool {
 		err := first.Propose(t.Context(), job)
 		if err == nil {
 			t.Fatal("the job is taken")
 		}
-		return err.Error() == refused
+		return strings.HasPrefix(err.Error(), refused)
 	})
-	second.stop()
-	o.program = today
-	s.start(serveWith(o))
-	s.eventually("the job is taken", func() bool { return first.Propose(t.Context(), job) == nil })
+	if _, err := first.store.ProposeJob(job); err != nil { // as if it was queued before the upgrade
+		t.Fatal(err)
+	}
+	notes := func() string { return strings.Join(s.status().Notes, "\n") }
+	s.eventually("the queue waits", func() bool { return strings.Contains(notes(), "the next job cannot begin: "+refused) })
 
-	third, _ := s.coordinator("c3", earlyFollower)
-	const out = "coordinator c3 runs an early version of dploda, which does not know the key finetune.warmup of a run's config, and the cluster, which runs dploda v0.3.0, uses it: upgrade c3"
+	second.stop()
+	o.reads = 0
+	s.start(serveWith(o))
+	s.eventually("the job begins", func() bool { j, _ := first.store.Jobs().Job(job.Job); return j.Begun })
+
+	third, _ := s.coordinator("c3", previousFollower)
+	const out = "which is too old for this cluster: upgrade c3"
 	s.eventually("c3 hears why it stays out", func() bool { return strings.Contains(third.log.String(), out) })
-	s.eventually("the status says it too", func() bool { return strings.Contains(strings.Join(s.status().Notes, "\n"), out) })
+	s.eventually("the status says it too", func() bool { return strings.Contains(notes(), out) })
 	if n := len(s.leaderStatus().Replicas); n != 2 {
 		t.Errorf("%d replicas", n)
+	}
+}
+
+func TestANewClusterHasTheCurrentLogVersion(t *testing.T) {
+	t.Parallel()
+	n, _ := newNode(t)
+	n.self = jobs.Announce{Replica: string(n.store.Node().ID()), Port: "127.0.0.1:4", Bus: "127.0.0.1:5", Routes: "127.0.0.1:6"}
+	if err := n.join(t.Context()); err != nil || !n.store.LogIsCurrent() {
+		t.Errorf("the log has version %d: %v", n.store.Jobs().LogVersion(), err)
 	}
 }
 

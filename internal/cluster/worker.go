@@ -206,7 +206,7 @@ func attend(ctx context.Context, o WorkerOptions, client *api.Client, servers *s
 			return prepare(o, tasks, state, kind, job)
 		}})
 	}
-	last := len(offers) - 1 // the oldest arithmetic, which coordinators of all versions know
+	last := len(offers) - 1 // the most widespread arithmetic, which also passes a server without headers
 	return worker.Run(ctx, worker.Options{
 		Connection: worker.Dial(credentials), Sessions: servers.sessions,
 		Kind: offers[last].Kind, NewTasks: offers[last].NewTasks, Better: offers[:last],
@@ -218,8 +218,7 @@ func attend(ctx context.Context, o WorkerOptions, client *api.Client, servers *s
 				state.at.Store(int64(admin.PhasePrepare))
 				state.connected.Store(true)
 			}
-			digests, err := tasks.Digests(challenge, inquiry)
-			return digests, explainTooOld(err)
+			return tasks.Digests(challenge, inquiry)
 		},
 	})
 }
@@ -241,5 +240,5 @@ func prepare(o WorkerOptions, tasks *runner.WorkerTasks, state *workerState, kin
 	default:
 		state.at.Store(int64(admin.PhaseReady))
 	}
-	return list, explainTooOld(err)
+	return list, err
 }

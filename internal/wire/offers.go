@@ -3,8 +3,8 @@ package wire
 import "encoding/base64"
 
 // A worker that can compute on several kinds of device says one Hello for each, in one message of
-// the bus: the last in its body, and those that it prefers in its header. Coordinators that know
-// of no choice read the body alone, so the protocol's version stays.
+// the bus: the last in its body, and those that it prefers in its header. Through a server
+// without headers, the body alone arrives.
 
 // MaxOffers is how many Hellos a header holds at most.
 const MaxOffers = 15

@@ -5,17 +5,12 @@ import (
 	"testing"
 )
 
-func TestProgramInAHeader(t *testing.T) {
-	for said, heard := range map[Program]Program{
-		{}: {},
-		{Version: "v1.2.3+dirty", Segments: true}: {Version: "v1.2.3+dirty", Segments: true},
-		{Version: "v1\x1b[2J", Segments: true}:    {Segments: true},
-		{Version: strings.Repeat("9", 65)}:        {},
-		{UnitCoins: true}:                         {UnitCoins: true},
-		{Proves: true, ClassCounts: true}:         {Proves: true, ClassCounts: true},
+func TestVersionInAHeader(t *testing.T) {
+	for said, heard := range map[string]string{
+		"": "", "v1.2.3+dirty": "v1.2.3+dirty", "v1\x1b[2J": "", strings.Repeat("9", 65): "",
 	} {
-		if got := ProgramIn(said.AddTo(nil)); got != heard {
-			t.Errorf("%+v is heard as %+v", said, got)
+		if got := VersionIn(AddVersion(nil, said)); got != heard {
+			t.Errorf("%q is heard as %q", said, got)
 		}
 	}
 }

@@ -9,7 +9,7 @@ const MaxWork = 4 << 20
 // A larger piece or result, of up to MaxPiece bytes, travels in fragments, one at a time. A Work of
 // FragmentPhase carries leading bytes of the piece or, if empty, asks for more of the result. A
 // Result with the Reason Continued carries leading bytes of the result, if any, and awaits the next
-// Work. Workers up to 0.3.0 fail at the first fragment, as at any phase that they do not know.
+// Work.
 const (
 	MaxPiece      = 1 << 30
 	FragmentPhase = "fragment"

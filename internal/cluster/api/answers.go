@@ -47,9 +47,6 @@ func (h *handler) submit(r *http.Request, who certs.Peer, q SubmitRequest) (any,
 	return newJob(v, j), nil
 }
 
-// unknownKind begins that refusal in every release.
-const unknownKind = "a job of the kind"
-
 // configName stands for the config in errors.
 const configName = "config"
 
@@ -104,7 +101,7 @@ func resolve(e *jobs.Submit, text string) (models []string, err error) {
 		}
 		name, models = string(e.Kind), []string{spec.Share, spec.Base, spec.Encoder}
 	default:
-		return nil, fmt.Errorf(unknownKind+" %q: it is %q, %q, %q or %q", e.Kind, jobs.Run, jobs.Pretrain, jobs.Sample, jobs.Retrain)
+		return nil, fmt.Errorf("a job of the kind %q: it is %q, %q, %q or %q", e.Kind, jobs.Run, jobs.Pretrain, jobs.Sample, jobs.Retrain)
 	}
 	if e.Name == "" {
 		e.Name = name
@@ -270,10 +267,6 @@ func (h *handler) evict(r *http.Request, who certs.Peer) (any, error) {
 
 func (h *handler) readmit(r *http.Request, _ certs.Peer) (any, error) {
 	return struct{}{}, h.propose(r, jobs.Readmit{Worker: r.PathValue("name")})
-}
-
-func (h *handler) requireProof(r *http.Request, _ certs.Peer) (any, error) {
-	return struct{}{}, h.RequireProof(r.Context())
 }
 
 func (h *handler) replicas(*http.Request, certs.Peer) (any, error) {

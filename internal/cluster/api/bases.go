@@ -168,7 +168,7 @@ func (c *Client) Upload(ctx context.Context, base *bases.Source, begun func(byte
 	for round := 0; ; round++ {
 		var reply BaseReply
 		if err := c.send(ctx, "/v1/bases", base.Encode(), &reply); err != nil {
-			return c.tooOld(err, bases.NoManifest, "base")
+			return err
 		}
 		if len(reply.Missing) == 0 {
 			return nil

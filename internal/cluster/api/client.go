@@ -104,8 +104,7 @@ func (c *Client) candidates() []string {
 }
 
 // learn remembers the coordinators that a cluster consists of, for the day on
-// which those that were named are gone. One that has not joined yet knows none, and one of
-// release 0.1.0 does not tell a worker.
+// which those that were named are gone. One that has not joined yet knows none.
 func (c *Client) learn(addresses []string) {
 	if len(addresses) == 0 {
 		return
@@ -193,6 +192,8 @@ func readProblem(address string, resp *http.Response) error {
 			p = problem{Error: strings.TrimSpace(string(b))}
 		}
 	}
+	there := resp.Header.Get(versionHeader)
+	unknown := resp.StatusCode == http.StatusBadRequest || resp.StatusCode == http.StatusNotFound
 	switch {
 	case resp.StatusCode == http.StatusMisdirectedRequest && checkAddress(p.Leader) == nil:
 		return NotLeader{p.Leader}
@@ -200,12 +201,9 @@ func readProblem(address string, resp *http.Response) error {
 		return NotLeader{}
 	case p.Error == "":
 		return unreachable{fmt.Errorf("%s answered %s and no reason", address, resp.Status)}
-	case 400 <= resp.StatusCode && resp.StatusCode < 500 && strings.Contains(p.Error, ofVersion):
-		there := "an early version of dploda"
-		if v := resp.Header.Get(versionHeader); v != "" {
-			there = "dploda " + v
-		}
-		return Refused{fmt.Errorf("%s (coordinator %s runs %s, and this is dploda %s)", p.Error, resp.Header.Get(replicaHeader), there, buildinfo.Version)}
+	case unknown && there != "" && there != buildinfo.Version:
+		return Refused{fmt.Errorf("%s (coordinator %s runs dploda %s, and this is dploda %s: upgrade the older one)",
+			p.Error, resp.Header.Get(replicaHeader), there, buildinfo.Version)}
 	case 400 <= resp.StatusCode && resp.StatusCode < 500:
 		return Refused{errors.New(p.Error)}
 	}

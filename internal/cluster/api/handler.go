@@ -28,14 +28,11 @@ const (
 	writeTime = 30 * time.Second
 )
 
-// These name the replica that answered, and its version; release 0.1.0 told none.
+// These name the replica that answered, and its version.
 const (
 	replicaHeader = "Dploda-Replica"
 	versionHeader = "Dploda-Version"
 )
-
-// ofVersion is in every refusal of what another version may know.
-const ofVersion = "this version"
 
 // Options of NewHandler. Cluster, From and Now must be set.
 type Options struct {
@@ -46,8 +43,6 @@ type Options struct {
 	Refuse func(certs.Peer) error
 	// Admit answers a machine that joins by an invitation; nil admits none.
 	Admit func(certs.Application) (certs.Admission, error)
-	// RequireProof makes all workers prove that they hold a job's private images; nil: no such route.
-	RequireProof func(context.Context) error
 	// FinishSampling ends a job's sampling early; nil: no such route.
 	FinishSampling func(context.Context, jobs.ID) error
 	// EndedEarly reports that FinishSampling was done to a job; it may be nil.
@@ -118,9 +113,6 @@ func NewHandler(o Options) http.Handler {
 		mux.Handle(pattern, h.guard(route.roles, asJSON(route.answer)))
 	}
 	mux.Handle("GET /v1/ledger", h.guard(operators, h.ledger))
-	if o.RequireProof != nil {
-		mux.Handle("POST /v1/workers/require-proof", h.guard(operators, asJSON(h.requireProof)))
-	}
 	if o.FinishSampling != nil {
 		mux.Handle("POST /v1/jobs/{job}/finish", h.guard(operators, asJSON(h.finishSampling)))
 	}
@@ -137,7 +129,7 @@ func NewHandler(o Options) http.Handler {
 	mux.Handle("POST /join", h.anonymous("a worker that joins", withBody(h.join)))
 	mux.Handle("POST /join/machine", h.anonymous("a machine that joins", withBody(h.admit)))
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		h.fail(w, statusError{http.StatusNotFound, fmt.Errorf(ofVersion+" knows no %s %s", r.Method, r.URL.Path)})
+		h.fail(w, statusError{http.StatusNotFound, fmt.Errorf("this version knows no %s %s", r.Method, r.URL.Path)})
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		setDeadlines(w, time.Now().Add(requestTime))
@@ -327,5 +319,5 @@ func decode[T any](r *http.Request) (v T, err error) {
 	if errors.Is(err, io.EOF) {
 		err = errors.New("it is empty")
 	}
-	return v, badRequest("the request's body is not what "+ofVersion+" expects: %s", strings.TrimPrefix(err.Error(), "json: "))
+	return v, badRequest("the request's body is not what this version expects: %s", strings.TrimPrefix(err.Error(), "json: "))
 }

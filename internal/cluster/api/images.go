@@ -2,9 +2,7 @@ package api
 
 import (
 	"context"
-	"errors"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/dploda/dploda/internal/cluster/jobs"
@@ -66,19 +64,15 @@ func (h *handler) checkImages(r *http.Request, who certs.Peer, q ImageCheckReque
 	return h.CheckImages(r.Context(), q)
 }
 
-// CheckImages waits until the machines have read a job's images. Its error is
-// errors.ErrUnsupported if the coordinator's version cannot check them.
+// CheckImages waits until the machines have read a job's images.
 func (c *Client) CheckImages(ctx context.Context, q ImageCheckRequest) (ImageCheck, error) {
 	ctx, cancel := context.WithTimeout(ctx, imageCheckTime)
 	defer cancel()
 	for {
 		var check ImageCheck
 		err := c.call(ctx, http.MethodPost, "/v1/image-checks", q, &check)
-		if errors.As(err, new(Refused)) && strings.Contains(err.Error(), ofVersion+" knows no") {
-			return check, errors.ErrUnsupported
-		}
 		if err != nil || check.Done {
-			return check, c.tooOld(err, configName+":", "config")
+			return check, err
 		}
 		if err := clock.Sleep(ctx, pause); err != nil {
 			return check, err

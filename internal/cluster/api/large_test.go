@@ -33,9 +33,6 @@ func TestATooLongAnswerIsSaidToBe(t *testing.T) {
 	if _, err := c.Bus(t.Context()); err == nil || !strings.Contains(err.Error(), "more than 64 MiB") {
 		t.Error(err)
 	}
-	if _, err := c.Ledger(t.Context()); err == nil || !strings.Contains(err.Error(), "earlier version") {
-		t.Error(err)
-	}
 }
 
 type zeros struct{}

@@ -14,7 +14,7 @@ type SubmitRequest struct {
 	Data     string    `json:"data,omitempty"`
 	TestSeed *uint64   `json:"test_seed,omitempty"`
 	// Reuse makes the request idempotent across clients: where a job was asked for the same
-	// (SameAs), that one is the answer and nothing is queued. The released versions refuse it.
+	// (SameAs), that one is the answer and nothing is queued.
 	Reuse bool `json:"reuse,omitempty"`
 	// Secret is the run secret of a joint run, in hexadecimal. It reaches the replicas' disks, and never the log.
 	Secret string `json:"secret,omitempty"`
@@ -35,11 +35,11 @@ type Job struct {
 	Files    int        `json:"files"`         // durable ones
 	// Checkpoints are those that are durable and named.
 	Checkpoints []jobs.Checkpoint `json:"checkpoints"`
-	// What it was asked for: see SubmitRequest. Release 0.1.0 does not tell.
+	// What it was asked for: see SubmitRequest.
 	ConfigHash jobs.Hash `json:"config_hash,omitzero"`
 	Data       string    `json:"data,omitempty"`
 	TestSeed   *uint64   `json:"test_seed,omitempty"`
-	// Config is the resolved one, which lists leave out once the job has ended. Releases up to 0.4.0 do not tell.
+	// Config is the resolved one, which lists leave out once the job has ended.
 	Config string `json:"config,omitempty"`
 }
 
@@ -93,7 +93,7 @@ type TokenRequest struct {
 	Token  jobs.Hash `json:"token"`            // TokenHash of the secret
 	Worker string    `json:"worker,omitempty"` // the only name it is good for
 	Valid  int64     `json:"valid"`            // seconds
-	// SamplingOnly is as in jobs.AddToken. Releases up to 0.5.0 refuse it.
+	// SamplingOnly is as in jobs.AddToken.
 	SamplingOnly bool `json:"sampling_only,omitempty"`
 }
 

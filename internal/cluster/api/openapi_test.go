@@ -265,7 +265,6 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		{worker, "GET /v1/bus", "", nil},
 		{operator, "POST /v1/workers/{name}/evict", "w1", nil},
 		{operator, "POST /v1/workers/{name}/admit", "w1", nil},
-		{operator, "POST /v1/workers/require-proof", "", nil},
 		{operator, "POST /v1/bases", "", base.Encode()},
 		{operator, "POST /v1/pieces/{hash}", pieceHash.String(), piece},
 		{operator, "POST /v1/pieces/{hash}", jobs.Hash(base.Pieces()[1]).String(), pieceOf(t, base, 1)},

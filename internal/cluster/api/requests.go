@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"net/http"
 	"net/url"
@@ -17,9 +16,6 @@ import (
 // Submit submits a job.
 func (c *Client) Submit(ctx context.Context, q SubmitRequest) (j Job, err error) {
 	err = c.call(ctx, http.MethodPost, "/v1/jobs", q, &j)
-	if err != nil && q.Check() == nil {
-		err = c.tooOld(c.tooOld(err, configName+":", "config"), unknownKind, "job")
-	}
 	return j, err
 }
 
@@ -32,15 +28,6 @@ func (c *Client) Jobs(ctx context.Context) (list []Job, err error) {
 // Job returns a job by its name, its id or the beginning of it.
 func (c *Client) Job(ctx context.Context, id string) (j Job, err error) {
 	err = c.call(ctx, http.MethodGet, jobPath(id, ""), nil, &j)
-	if !errors.As(err, new(Refused)) {
-		return j, err
-	}
-	// Release 0.1.0 knows no names, but lists them.
-	if list, failed := c.Jobs(ctx); failed == nil {
-		if named, none := jobs.Find(list, id, func(j Job) (jobs.ID, string, jobs.State) { return j.Job, j.Name, j.State }); none == nil {
-			return named, nil
-		}
-	}
 	return j, err
 }
 
@@ -144,9 +131,6 @@ func (c *Client) Ledger(ctx context.Context) ([]byte, error) {
 			return nil, err
 		}
 		defer resp.Body.Close()
-		if resp.Header.Get("Content-Type") != binaryType {
-			return nil, Refused{fmt.Errorf("coordinator %s is of an earlier version, which sends the ledger in another form: upgrade it, or ask with the program that it runs", address)}
-		}
 		return readBody(resp, math.MaxInt64)
 	})
 }
@@ -174,11 +158,6 @@ func (c *Client) Evict(ctx context.Context, worker string) error {
 // Readmit lets an evicted worker in again.
 func (c *Client) Readmit(ctx context.Context, worker string) error {
 	return c.call(ctx, http.MethodPost, "/v1/workers/"+url.PathEscape(worker)+"/admit", nil, &struct{}{})
-}
-
-// RequireProof makes all workers prove that they hold a job's private images. It cannot be undone.
-func (c *Client) RequireProof(ctx context.Context) error {
-	return c.call(ctx, http.MethodPost, "/v1/workers/require-proof", nil, &struct{}{})
 }
 
 // AddReplica asks for a coordinator to become a replica.

@@ -1,31 +1,34 @@
 package api
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/process/buildinfo"
 )
 
-// What one version lacks is refused in a sentence that names both.
-func TestRefusalsNameBothVersions(t *testing.T) {
-	s := newSite(t, 1)
-	err := s.client(s.issue("op", certs.Operator), "c1").call(t.Context(), http.MethodGet, "/v1/moons", nil, &struct{}{})
-	if want := "this version knows no GET /v1/moons (coordinator c1 runs dploda " + buildinfo.Version + ", and this is dploda " + buildinfo.Version + ")"; err == nil || err.Error() != want {
-		t.Errorf("%v, want %s", err, want)
-	}
-	first := &http.Response{StatusCode: http.StatusBadRequest, Header: http.Header{replicaHeader: {"c2"}},
-		Body: io.NopCloser(strings.NewReader(`{"error":"the request's body is not what this version expects: unknown field \"moons\""}`))}
-	if err := readProblem("c2:1", first); !strings.HasSuffix(err.Error(), "(coordinator c2 runs an early version of dploda, and this is dploda "+buildinfo.Version+")") {
-		t.Error(err)
+func TestRefusalsNameBothVersionsIfTheyDiffer(t *testing.T) {
+	const plain = "config: unknown key moons"
+	for version, want := range map[string]string{
+		buildinfo.Version: plain,
+		"v0":              plain + " (coordinator c2 runs dploda v0, and this is dploda " + buildinfo.Version + ": upgrade the older one)",
+	} {
+		answer := &http.Response{
+			StatusCode: http.StatusBadRequest,
+			Header:     http.Header{replicaHeader: {"c2"}, versionHeader: {version}},
+			Body:       io.NopCloser(strings.NewReader(`{"error":"` + plain + `"}`)),
+		}
+		if err := readProblem("c2:1", answer); !errors.As(err, new(Refused)) || err.Error() != want {
+			t.Errorf("%v, want %s", err, want)
+		}
 	}
 }
 
-// TestAnAnswerWithoutCoordinatorsTakesNoneAway: one of the first release tells a worker of none.
+// TestAnAnswerWithoutCoordinatorsTakesNoneAway: one that has not joined yet knows none.
 func TestAnAnswerWithoutCoordinatorsTakesNoneAway(t *testing.T) {
 	c, err := NewClient(ClientOptions{Addresses: []string{"c1:7400"}})
 	if err != nil {

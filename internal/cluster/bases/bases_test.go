@@ -10,7 +10,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -67,25 +66,24 @@ func TestManifest(t *testing.T) {
 	}
 }
 
-// TestLaterFiles: a base without them has the name that it always had.
-func TestLaterFiles(t *testing.T) {
+func TestOptionalFilesChangeTheName(t *testing.T) {
 	sizes := map[string]int{"config.json": 100, weights: 5, "dploda.json": 10}
 	dir, paths := folder(t, sizes)
 	plain, err := Open(dir, paths)
-	if err != nil || plain.Later() != nil {
+	if err != nil {
 		t.Fatal(plain, err)
 	}
 	if err := os.Mkdir(filepath.Join(dir, "vae"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range LaterFiles {
+	for _, name := range []string{"encoder.safetensors", transformerFile, "public.safetensors", "vae/config.json"} {
 		paths[name] = filepath.Join(dir, name)
 		if err := os.WriteFile(paths[name], []byte("knowledge"), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	more, err := Open(dir, paths)
-	if err != nil || !slices.Equal(more.Later(), LaterFiles) || more.Hash() == plain.Hash() {
+	if err != nil || more.Hash() == plain.Hash() {
 		t.Fatal(more, err)
 	}
 	if m, err := Parse(more.Encode()); err != nil || m.Hash() != more.Hash() {

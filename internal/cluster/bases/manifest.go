@@ -55,19 +55,6 @@ var files = []struct {
 	{"vae/diffusion_pytorch_model.safetensors", 1 << 30, false},
 }
 
-// LaterFiles are those that release 0.1.0 did not know, and refuses.
-var LaterFiles = []string{"encoder.safetensors", transformerFile, "preprocessor_config.json", "public.safetensors", "vae/config.json", "vae/diffusion_pytorch_model.safetensors"}
-
-// Later are those of the LaterFiles that the base has.
-func (m Manifest) Later() (names []string) {
-	for _, f := range m.Files {
-		if slices.Contains(LaterFiles, f.Name) {
-			names = append(names, f.Name)
-		}
-	}
-	return names
-}
-
 // Hash is a SHA-256 hash.
 type Hash [32]byte
 
@@ -141,16 +128,12 @@ func (m Manifest) Pieces() (list []Hash) {
 	return list
 }
 
-// NoManifest begins Parse's errors, in every release: by it later ones know a node that is too old
-// for a base.
-const NoManifest = "this is not the manifest of a base"
-
 // Parse reads what Encode wrote and nothing else. It takes no name but those of a
 // base's files.
 func Parse(text []byte) (Manifest, error) {
 	m, err := parse(text)
 	if err != nil {
-		return Manifest{}, fmt.Errorf(NoManifest+": %w", err)
+		return Manifest{}, fmt.Errorf("this is not the manifest of a base: %w", err)
 	}
 	return m, nil
 }

@@ -114,8 +114,8 @@ func decodeEntry(kind string, body []byte) (Entry, error) {
 		return decodeAs[Forget](body)
 	case Destroyed{}.kind():
 		return decodeAs[Destroyed](body)
-	case Need{}.kind():
-		return decodeAs[Need](body)
+	case Requirement{}.kind():
+		return decodeAs[Requirement](body)
 	}
 	return nil, fmt.Errorf("an entry has the unknown kind %q", kind)
 }

@@ -137,8 +137,8 @@ func (m *Machine) carryOut(e Entry) (changed bool, a Answer) {
 		changed = m.forget(e)
 	case Destroyed:
 		changed, a.Err = m.destroyed(e)
-	case Need:
-		changed, a.Err = m.need(e)
+	case Requirement:
+		changed, a.Err = m.require(e)
 	case Begin:
 		changed, a.Err = m.ofJob(e.Job, func(j *Job) (bool, error) { return m.beginJob(j, e) })
 	case StageDone:

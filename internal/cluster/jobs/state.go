@@ -45,9 +45,8 @@ type View struct {
 	// Removed are the ids of the last replicas that were removed for good, oldest first;
 	// written as Destroyed is.
 	Removed []string `json:"removed,omitempty"`
-	// Needs are what the log holds that release 0.1.0 does not know, in the order in which
-	// it came; written as Destroyed is.
-	Needs []Need `json:"needs,omitempty"`
+	// Requirements have raised the version of the log, in this order; written as Destroyed is.
+	Requirements []Requirement `json:"needs,omitempty"`
 	// Applied are the last entries' ids and hashes, oldest first.
 	Applied []Applied `json:"applied"`
 }
@@ -113,7 +112,7 @@ func (v View) Find(text string) (Job, error) {
 	return Find(v.Jobs, text, func(j Job) (ID, string, State) { return j.Job, j.Name, j.State })
 }
 
-// numberedName is that of a sampling or retraining. Releases up to 0.6.0 gave no number, and scripts leave it out.
+// numberedName matches the name of a sampling or retraining, whose number a user may leave out.
 var numberedName = regexp.MustCompile(`(-sample|-retrain)-\d+$`)
 
 // Find is View.Find in a list of what describes jobs.
@@ -180,7 +179,7 @@ func (v View) clone() View {
 	v.Queue, v.Tokens, v.Applied = slices.Clone(v.Queue), slices.Clone(v.Tokens), slices.Clone(v.Applied)
 	v.Workers, v.Evicted = maps.Clone(v.Workers), maps.Clone(v.Evicted)
 	v.Agreed, v.Replicas = slices.Clone(v.Agreed), slices.Clone(v.Replicas)
-	v.Destroyed, v.Removed, v.Needs = slices.Clone(v.Destroyed), slices.Clone(v.Removed), slices.Clone(v.Needs)
+	v.Destroyed, v.Removed, v.Requirements = slices.Clone(v.Destroyed), slices.Clone(v.Removed), slices.Clone(v.Requirements)
 	return v
 }
 
@@ -206,7 +205,7 @@ func (m *Machine) Restore(snapshot []byte) error {
 	}
 	var restored Machine
 	if err := unmarshal(body, &restored.s); err != nil {
-		return fmt.Errorf("a cluster's state cannot be read: %w", Later(needsOf(body), err))
+		return fmt.Errorf("a cluster's state cannot be read: %w", Later(requirementsOf(body), err))
 	}
 	if err := restored.s.check(); err != nil {
 		return fmt.Errorf("a cluster's state is not one that entries lead to: %w", err)
@@ -246,7 +245,7 @@ func (v View) check() error {
 	if v.Running != (ID{}) && !seen[v.Running] {
 		return errors.New("a job runs that nobody submitted")
 	}
-	if err := errors.Join(v.checkReplicas(), v.checkDestroyed(), v.checkNeeds()); err != nil {
+	if err := errors.Join(v.checkReplicas(), v.checkDestroyed(), v.checkRequirements()); err != nil {
 		return err
 	}
 	if len(v.Applied) > keepApplied {

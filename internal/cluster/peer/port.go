@@ -22,8 +22,7 @@ import (
 
 // What the port speaks.
 const (
-	raftProtocol  = "dploda-raft/2" // raft after an Introduction
-	firstRaft     = "dploda-raft/1" // release 0.1.0's: raft alone
+	raftProtocol  = "dploda-raft/3" // raft after a Handshake
 	http1Protocol = "http/1.1"      // not HTTP/2, where one stranger's connection holds many requests
 )
 
@@ -51,9 +50,8 @@ type Options struct {
 	// that check that name refuse such a coordinator.
 	Enroller *certs.Authority
 	Logger   *slog.Logger
-	// Program is how the port introduces itself to other coordinators; nil, or without a
-	// version: as release 0.1.0 did, with no word.
-	Program *Introduction
+	// Reads replaces LogVersion in tests of clusters of two releases.
+	Reads int
 }
 
 // Port is an open port. It is safe for concurrent use.
@@ -92,11 +90,7 @@ func Listen(o Options) (*Port, error) {
 		listener.Close()
 		return nil, err
 	}
-	acquaintances := newAcquaintances(o)
-	raft := []string{raftProtocol, firstRaft} // the better one first
-	if acquaintances.self.Version == "" {
-		raft = raft[1:]
-	}
+	raft := []string{raftProtocol, previousRaftProtocol} // the preferred one first
 	protocols := []certs.Protocol{{Name: http1Protocol, Anonymous: true, Unnamed: true}}
 	for _, name := range slices.Backward(raft) {
 		protocols = slices.Insert(protocols, 0, certs.Protocol{Name: name, Roles: []certs.Role{certs.Coordinator}})
@@ -116,7 +110,7 @@ func Listen(o Options) (*Port, error) {
 	}
 	p.raft = &RaftLayer{
 		queue: newQueue(advertise), standing: p.standing, config: o.Identity.ClientTLS(raft, "", certs.Coordinator),
-		acquaintances: acquaintances,
+		peers: newPeers(o),
 	}
 	p.running.Go(p.accept)
 	p.running.Go(func() { p.standing.watch(p.stop) })
@@ -208,7 +202,7 @@ func (p *Port) welcome(raw net.Conn) {
 	}
 	p.mu.Unlock()
 	if err != nil {
-		if !errors.As(err, new(otherVersion)) { // of which the log has its own word
+		if !errors.As(err, new(versionError)) { // of which the log has its own word
 			p.refused.add(err)
 		}
 		raw.Close()

@@ -13,7 +13,7 @@ import (
 // RaftLayer carries raft between coordinators. It is a raft.StreamLayer.
 type RaftLayer struct {
 	*queue
-	*acquaintances
+	*peers
 	standing *standing
 	config   *tls.Config
 }
@@ -27,7 +27,7 @@ func (l *RaftLayer) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	c := conn.(*tls.Conn)
-	return l.follow(met{&watched{c, l.standing}, c, l.acquaintances})
+	return l.follow(peerConn{&watched{c, l.standing}, c, l.peers})
 }
 
 // Dial connects to the coordinator at address. The time-out includes the
@@ -47,7 +47,7 @@ func (l *RaftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net
 		_ = conn.Close()
 		return nil, err
 	}
-	return l.follow(met{conn, c, l.acquaintances})
+	return l.follow(peerConn{conn, c, l.peers})
 }
 
 // Meet connects to the coordinator at address. Refused says that it, or this one, is refused for
@@ -57,7 +57,7 @@ func (l *RaftLayer) Meet(address string) (refused bool, err error) {
 	if err == nil {
 		_ = conn.Close()
 	}
-	return errors.As(err, new(otherVersion)), err
+	return errors.As(err, new(versionError)), err
 }
 
 func dialTLS(ctx context.Context, address string, config *tls.Config) (net.Conn, error) {

@@ -12,7 +12,7 @@ import (
 var _ fleet.Measured = (*Fleet)(nil)
 
 // Mixes implements fleet.Measured.
-func (f *Fleet) Mixes() bool { return f.o.OtherKinds != nil }
+func (f *Fleet) Mixes() bool { return f.o.Mixes }
 
 // Lanes implements fleet.Measured.
 func (f *Fleet) Lanes(kind string) int {

@@ -39,16 +39,13 @@ type Options struct {
 	Term   uint64   // of the coordinator's leadership; workers refuse lower ones
 	Direct bool     // chunks of the ring go straight from worker to worker, not through the bus
 
-	// OtherKinds, if given, is whether workers that offer none of Kinds may join now, each on the best
-	// kind that it has. It must not wait.
-	OtherKinds func() bool
+	// Mixes admits workers that offer none of Kinds, each on the best kind that it has.
+	Mixes bool
 	// Lanes, if given, is the micro-batch of a kind. Work is then dealt for workers of unlike speeds.
 	Lanes func(kind string) int
 
 	// Admission, if given, keeps Job and all work from workers until they prove that they hold the images.
 	Admission *Admission
-	// Unfit, if given, is why a worker would compute other bits for Job than others of its kind; "" if it would not.
-	Unfit func(kind string, program wire.Program) string
 	// SamplingJob is what sampling-only workers get in place of Job. Without it they only stand by.
 	SamplingJob []byte
 
@@ -299,10 +296,6 @@ type Member struct {
 	// comparable. Empty stands for Kind alone.
 	Offered string
 	Version string // of its program; empty if it does not say
-	// ClassCounts says that it is a member and can count a score by class.
-	ClassCounts bool
-	// UnitCoins says that it is a member and selects a guide's units by all their images.
-	UnitCoins bool
 	// SamplingOnly is as in its certificate. Standby says that the newest release is not for it.
 	SamplingOnly, Standby bool
 	// Stepping says that it had a share in the last step of the phase under way.
@@ -319,8 +312,8 @@ func (f *Fleet) Members() []Member {
 	list := []Member{}
 	for name, m := range f.members {
 		list = append(list, Member{
-			Name: name, Kind: m.kind, Offered: m.offered, Ready: m.joined, Rests: m.failed, Speed: m.speed, Asked: m.asked, Version: m.program.Version, ClassCounts: m.program.ClassCounts,
-			UnitCoins: m.program.UnitCoins, SamplingOnly: m.peer.SamplingOnly, Standby: m.standby, Stepping: slices.Contains(f.stepping, name),
+			Name: name, Kind: m.kind, Offered: m.offered, Ready: m.joined, Rests: m.failed, Speed: m.speed, Asked: m.asked, Version: m.version,
+			SamplingOnly: m.peer.SamplingOnly, Standby: m.standby, Stepping: slices.Contains(f.stepping, name),
 		})
 	}
 	for name, m := range f.outside {
@@ -357,7 +350,7 @@ func (f *Fleet) Start(ctx context.Context, gen uint64, a fleet.Assignment, share
 	if err != nil {
 		return err
 	}
-	filled := f.segments(ring, a.Dim+1)
+	filled := f.segments(len(ring), a.Dim+1)
 	sum, err := ringallreduce.NewCollector[int32](ringallreduce.Config{
 		Ranks: len(ring), Segments: filled, Generation: gen, Step: a.Step, Attempt: a.Attempt,
 	}, a.Dim+1)
@@ -383,10 +376,10 @@ const fewestSegments = 8
 // segments is into how many a vector of n numbers is cut; 0 is one for each rank. Over the bus
 // each segment costs the servers a message for each rank, so a long ring gets no more than fill a
 // chunk each. It depends on public values only.
-func (f *Fleet) segments(ring []string, n int) int {
+func (f *Fleet) segments(ranks, n int) int {
 	const perChunk = wire.ChunkSize / 4
 	count := max(fewestSegments, (n+perChunk-1)/perChunk)
-	if f.o.Direct || count >= len(ring) || slices.ContainsFunc(ring, func(name string) bool { return !f.members[name].program.Segments }) {
+	if f.o.Direct || count >= ranks {
 		return 0
 	}
 	return count

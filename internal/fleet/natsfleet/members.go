@@ -22,7 +22,7 @@ type member struct {
 	name, session string
 	kind          string // of its device
 	offered       string // see Member
-	program       wire.Program
+	version       string // of its program
 	peer          certs.Peer
 	chain         [][]byte // of its certificate
 	key           [32]byte // of its Hello
@@ -33,8 +33,7 @@ type member struct {
 	prekeys       []wire.Prekey // not used yet, ascending
 	newest        uint64        // index of the newest prekey that came
 
-	challenge *wire.Challenge // not yet answered; the member gets nothing else meanwhile
-	proved    bool
+	challenge *wire.Challenge                 // not yet answered; the member gets nothing else meanwhile
 	inquiries map[[32]byte]chan<- *wire.Proof // by nonce
 	gone      chan struct{}                   // closed when it is dropped
 
@@ -59,7 +58,7 @@ func (m *member) ready() bool { return m.joined && m.transfer == nil && !m.stand
 
 // asking describes a member that could not join.
 func (m *member) asking() Member {
-	return Member{Name: m.name, Kind: m.kind, Offered: m.offered, Version: m.program.Version, SamplingOnly: m.peer.SamplingOnly, Standby: m.peer.SamplingOnly}
+	return Member{Name: m.name, Kind: m.kind, Offered: m.offered, Version: m.version, SamplingOnly: m.peer.SamplingOnly, Standby: m.peer.SamplingOnly}
 }
 
 // hear takes a worker's control message.
@@ -83,7 +82,7 @@ func (f *Fleet) hear(msg *nats.Msg) {
 	if err != nil {
 		if other := (wire.VersionError{}); errors.As(err, &other) {
 			why := other.Between("worker "+name, "the coordinator")
-			f.keepOut(Member{Name: name, Version: wire.ProgramIn(msg.Header).Version}, why)
+			f.keepOut(Member{Name: name, Version: wire.VersionIn(msg.Header)}, why)
 			f.refuse(name, session, false, why)
 			return
 		}
@@ -146,8 +145,8 @@ func (f *Fleet) hello(name, session string, signed *wire.Signed, header nats.Hea
 		return
 	}
 	h, offered := choose(f.o.Kinds, append(f.hellosOf(name, session, wire.Offers(header)), h))
-	program := wire.ProgramIn(header)
-	asking := Member{Name: name, Kind: h.Kind, Offered: offered, Version: program.Version, SamplingOnly: peer.SamplingOnly, Standby: peer.SamplingOnly}
+	version := wire.VersionIn(header)
+	asking := Member{Name: name, Kind: h.Kind, Offered: offered, Version: version, SamplingOnly: peer.SamplingOnly, Standby: peer.SamplingOnly}
 	if err := f.o.Refused(peer); err != nil {
 		f.keepOut(asking, err.Error())
 		f.refuse(name, session, false, err.Error())
@@ -169,15 +168,6 @@ func (f *Fleet) hello(name, session string, signed *wire.Signed, header nats.Hea
 		f.keepOut(asking, why)
 		f.refuse(name, session, false, why)
 		return
-	case !program.Proves && !peer.SamplingOnly && f.conn.HeadersSupported() && f.o.Admission.required():
-		f.keepOut(asking, cannotProve)
-		f.refuse(name, session, false, cannotProve)
-		return
-	case f.o.Unfit != nil && !peer.SamplingOnly && f.o.Unfit(h.Kind, program) != "":
-		why := f.o.Unfit(h.Kind, program)
-		f.keepOut(asking, why)
-		f.refuse(name, session, false, why)
-		return
 	case present != nil && (present.session != session || present.key != h.Key):
 		// It may be the successor of one whose death is noticed in a moment.
 		why := fmt.Sprintf("a worker named %s is already part of the run", name)
@@ -189,8 +179,9 @@ func (f *Fleet) hello(name, session string, signed *wire.Signed, header nats.Hea
 			f.refuse(name, session, false, err.Error())
 			return
 		}
-		present.offered, present.program = offered, program
-		if a := f.o.Admission; a != nil && !peer.SamplingOnly && (program.Proves || a.required()) {
+		present.offered = offered
+		present.version = version
+		if a := f.o.Admission; a != nil && !peer.SamplingOnly {
 			present.challenge = f.newChallenge(a.Challenge, false)
 		}
 	}
@@ -310,20 +301,16 @@ func (f *Fleet) Losses() int {
 	return f.losses
 }
 
-// Recheck ends the membership of workers that Options.Refused refuses by now, and of those that
-// were admitted without a proof that is required by now.
+// Recheck ends the membership of workers that Options.Refused refuses by now.
 func (f *Fleet) Recheck() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed {
 		return
 	}
-	required := f.o.Admission.required()
 	for _, m := range f.members {
 		if err := f.o.Refused(m.peer); err != nil {
 			f.drop(m, LostFailed, err.Error())
-		} else if required && !m.proved && m.challenge == nil && !m.peer.SamplingOnly {
-			f.drop(m, LostFailed, "it must now prove that it holds the images")
 		}
 	}
 }

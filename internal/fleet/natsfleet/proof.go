@@ -13,14 +13,7 @@ import (
 type Admission struct {
 	Challenge []byte   // public: tells worker.Options.Digests what to read
 	Digest    [32]byte // secret: what Digests returns for the right images; it is never sent
-	// Optional, if given, reports whether workers of releases without the proof are still admitted.
-	// It must not wait. Call Recheck when it turns false.
-	Optional func() bool
 }
-
-func (a *Admission) required() bool { return a != nil && (a.Optional == nil || !a.Optional()) }
-
-const cannotProve = "this cluster requires workers to prove that they hold a job's private images, and this worker's version cannot: upgrade it"
 
 func (f *Fleet) newChallenge(body []byte, inquiry bool) *wire.Challenge {
 	c := &wire.Challenge{BeatEvery: uint32(f.o.BeatEvery.Milliseconds()), Inquiry: inquiry, Body: body}
@@ -50,7 +43,7 @@ func (f *Fleet) hearProof(m *member, p *wire.Proof) {
 		f.reject(m, err.Error())
 		return
 	}
-	m.challenge, m.proved = nil, true
+	m.challenge = nil
 	f.sendJob(m)
 }
 
@@ -112,8 +105,6 @@ func (f *Fleet) sendInquiry(worker string, c *wire.Challenge, answer chan<- *wir
 		return nil, errors.New("it is not part of the cluster at the moment")
 	case m.peer.SamplingOnly:
 		return nil, errors.New("it is for sampling only")
-	case !m.program.Proves:
-		return nil, errors.New("its version cannot be asked")
 	}
 	m.inquiries[c.Nonce] = answer
 	f.tell(m, c)

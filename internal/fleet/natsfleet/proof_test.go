@@ -1,8 +1,6 @@
 package natsfleet_test
 
 import (
-	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/nats-io/nats.go"
@@ -17,9 +15,9 @@ import (
 
 var imagesDigest = [32]byte{42}
 
-func newGuardedSite(t *testing.T, optional func() bool) *site {
+func newGuardedSite(t *testing.T) *site {
 	return newSite(t, func(o *natsfleet.Options) {
-		o.Admission = &natsfleet.Admission{Challenge: []byte("images"), Digest: imagesDigest, Optional: optional}
+		o.Admission = &natsfleet.Admission{Challenge: []byte("images"), Digest: imagesDigest}
 	})
 }
 
@@ -38,7 +36,7 @@ func TestNothingIsSentBeforeTheProof(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s := newGuardedSite(t, nil)
+	s := newGuardedSite(t)
 	credentials, subjects := s.credentials("b"), wire.Subjects{Run: "r"}
 	id, at := credentials.Identity, seal.Place{Run: "r", Worker: "b", Session: wire.NewSessions().Next()}
 	conn, err := credentials.Dial("data " + at.Session)
@@ -63,7 +61,7 @@ func TestNothingIsSentBeforeTheProof(t *testing.T) {
 	key, err := seal.NewKey()
 	check(err)
 	up := subjects.Up("b", at.Session)
-	check(conn.PublishMsg(&nats.Msg{Subject: up, Header: wire.Program{Proves: true}.AddTo(nil), Data: signed(t, id, at, &wire.Hello{Kind: kind, Key: key.Public()})}))
+	check(conn.PublishMsg(&nats.Msg{Subject: up, Data: signed(t, id, at, &wire.Hello{Kind: kind, Key: key.Public()})}))
 	keys, err = seal.NewSession(key, id.Cluster, at, seal.Party{Role: certs.Worker, Name: "b", Key: key.Public()},
 		seal.Party{Role: certs.Coordinator, Name: s.server.Identity().Name, Key: hear().(*wire.Welcome).Key})
 	check(err)
@@ -86,23 +84,5 @@ func TestNothingIsSentBeforeTheProof(t *testing.T) {
 	}
 	if s.fleet.Start(t.Context(), 2, assignment, deal(ids, "a", "b")) == nil {
 		t.Error("the worker can be given a share")
-	}
-}
-
-func TestEarlierWorkersServeUntilTheProofIsRequired(t *testing.T) {
-	t.Parallel()
-	var required atomic.Bool
-	s := newGuardedSite(t, func() bool { return !required.Load() })
-	s.runHolder("new")
-	old := s.run(s.options(worker.InProcess(s.server.Server, s.credentials("old"))))
-	next[fleet.Joined](s)
-	next[fleet.Joined](s)
-	required.Store(true)
-	s.fleet.Recheck()
-	if lost := next[fleet.Lost](s); lost.Worker != "old" || len(s.fleet.Workers()) != 1 {
-		t.Fatalf("lost %s, kept %v", lost.Worker, s.fleet.Workers())
-	}
-	if err := <-old.result; !worker.InVain(err) || !strings.Contains(err.Error(), "upgrade it") {
-		t.Errorf("the earlier worker ends with %v", err)
 	}
 }

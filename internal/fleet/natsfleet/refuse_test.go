@@ -178,17 +178,3 @@ func idle([]byte) (map[string]worker.Task, error) {
 	close(let)
 	return map[string]worker.Task{"first": lame{let}}, nil
 }
-
-func TestAnUnfitWorkerIsRefused(t *testing.T) {
-	t.Parallel()
-	s := newSite(t, func(o *natsfleet.Options) {
-		o.Unfit = func(kind string, program wire.Program) string {
-			return kind + " of " + program.Version + " has other bits"
-		}
-	})
-	o := s.options(worker.Dial(s.credentials("a")))
-	o.Version = "v1"
-	if err := worker.Run(t.Context(), o); err == nil || err.Error() != "worker a: toy of v1 has other bits" {
-		t.Errorf("got %v", err)
-	}
-}

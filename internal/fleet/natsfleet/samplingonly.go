@@ -48,5 +48,5 @@ func (f *Fleet) takesOtherKind(samplingOnly bool) bool {
 	if samplingOnly { // no Plan names its kind
 		return f.Mixes() || f.o.SamplingJob == nil
 	}
-	return f.Mixes() && f.o.OtherKinds()
+	return f.Mixes()
 }

@@ -135,7 +135,7 @@ var layers = map[string][]string{
 	// knows by its config.
 	"internal/cluster/api": {"internal/cluster/jobs", "internal/cluster/bases", "internal/process/buildinfo", "internal/network/certs", "internal/config", "internal/storage/rundir", "internal/storage/disk"},
 	// A port, a replica of a log and one of files know neither entries nor vectors.
-	"internal/cluster/peer":       {"internal/network/certs"},
+	"internal/cluster/peer":       {"internal/process/buildinfo", "internal/network/certs"},
 	"internal/cluster/replica":    {"checkpoint", "internal/storage/disk"},
 	"internal/cluster/bases":      {"internal/storage/disk"}, // hashes of a folder's files; neither models nor the network
 	"internal/cluster/blobs":      {"internal/cluster/peer", "internal/cluster/replica", "checkpoint", "internal/network/certs", "internal/storage/disk"},

@@ -51,9 +51,6 @@ type Identity struct {
 	UnitCoins bool `json:"unit_coins,omitempty"`
 }
 
-// KnowsEncoderSettings is declared by coordinators that can read an adapter with Identity.EncoderSettings.
-const KnowsEncoderSettings = "the settings of an encoder"
-
 // Timings are the stages' wall times; a resumed stage's parts add up.
 type Timings struct {
 	folder  *Folder
