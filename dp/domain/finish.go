@@ -26,8 +26,11 @@ func TryFinish(trial *ledger.Machine, id ledger.RunID) error {
 func nextEntry(r ledger.RunView, prev ledger.Hash) ledger.Entry {
 	fresh := [16]byte(prev[:16]) // no nonce or charge is named like it
 	id, p, open := r.Admit.Run, r.Phases[r.Current()], r.Open
+	if open != nil && open.Stale {
+		open = nil // its step is planned again
+	}
 	switch {
-	case open != nil && open.Charged && p.Mechanism.Joint() && !open.Sent:
+	case open != nil && open.Charged && r.Mechanism(r.Current()).Joint() && !open.Sent:
 		return ledger.Send{Run: id, Prev: prev, Plan: open.ID, Charge: open.Charge}
 	case open != nil && open.Charged:
 		return ledger.Commit{Run: id, Prev: prev, Plan: open.ID, Charge: open.Charge, PrevState: open.Plan.State, NewState: open.Plan.State}

@@ -202,6 +202,10 @@ func (r *reader) entry() (Entry, error) {
 		e = Charge{Run: run, Prev: prev, Plan: PlanID(r.take(32)), Charge: ChargeID(r.take(16))}
 	case kindSend:
 		e = Send{Run: run, Prev: prev, Plan: PlanID(r.take(32)), Charge: ChargeID(r.take(16)), Blob: Hash(r.take(32))}
+	case kindBind:
+		e = Bind{Run: run, Prev: prev, Plan: PlanID(r.take(32)), Attempt: Hash(r.take(32))}
+	case kindExclude:
+		e = Exclude{Run: run, Prev: prev, Without: SiteSet(r.uint64())}
 	case kindCommit:
 		e = Commit{Run: run, Prev: prev, Plan: PlanID(r.take(32)), Charge: ChargeID(r.take(16)),
 			Blob: Hash(r.take(32)), PrevState: Hash(r.take(32)), NewState: Hash(r.take(32))}

@@ -13,7 +13,7 @@
 // Charge beyond what Admit reserved, a Commit without its Charge, a nonce that
 // was used before. Noise can be added only with a ChargeReceipt, which exists
 // only in the answer to a newly accepted Charge. A step that several sites take
-// together has a Send between its Charge and its Commit.
+// together has a Send and a Bind between its Charge and its Commit.
 //
 // Every run is charged to a data domain, whose budget holds for all of its runs
 // together: see Register.
@@ -28,8 +28,8 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 )
 
-// Entry is one of Register, Revise, Attach, Admit, Plan, Charge, Send, Commit,
-// Complete, Close and Restore.
+// Entry is one of Register, Revise, Attach, Admit, Plan, Charge, Send, Bind, Commit,
+// Exclude, Complete, Close and Restore.
 type Entry interface {
 	head() (kind byte, run RunID, prev Hash)
 	appendFields(b []byte) []byte
@@ -155,6 +155,8 @@ const (
 	kindAttach
 	kindRestore // unknown to programs that know no restoration: they refuse the whole ledger
 	kindSend
+	kindBind
+	kindExclude
 )
 
 func (e Admit) head() (byte, RunID, Hash)    { return kindAdmit, e.Run, e.Prev }

@@ -15,9 +15,9 @@ type Roster struct {
 	Agreement Hash // of the settings and keys that all have approved
 }
 
-// Send says that the masked share of a charged Plan, durable under the hash Blob, may leave the
-// site. A step's masks are the same for each of its Plans, and two vectors under one mask would
-// give their difference away. So no other Plan of the step can follow.
+// Send says that the masked share of a charged Plan, durable under the hash Blob, is the site's one share of the
+// step: two shares in two totals would give their difference away. No other Plan of the step can follow, unless an
+// Exclude does.
 type Send struct {
 	Run    RunID
 	Prev   Hash
@@ -32,6 +32,26 @@ func (e Send) validate() error           { return nil }
 func (e Send) appendFields(b []byte) []byte {
 	return slices.Concat(b, e.Plan[:], e.Charge[:], e.Blob[:])
 }
+
+// Bind names the one attempt under whose masks the share of a Send leaves the site. Attempt is a hash of the ids of
+// all sites' charges, so a site that was rolled back and has drawn another share gets other masks.
+type Bind struct {
+	Run     RunID
+	Prev    Hash
+	Plan    PlanID
+	Attempt Hash
+}
+
+func (e Bind) head() (byte, RunID, Hash) { return kindBind, e.Run, e.Prev }
+
+func (e Bind) validate() error {
+	if e.Attempt == (Hash{}) {
+		return errors.New("a share is bound to no attempt")
+	}
+	return nil
+}
+
+func (e Bind) appendFields(b []byte) []byte { return slices.Concat(b, e.Plan[:], e.Attempt[:]) }
 
 // Joint reports whether the run has joint phases, and so a Roster.
 func (e Admit) Joint() bool { return slices.ContainsFunc(e.Phases, plan.Mechanism.Joint) }
@@ -89,28 +109,45 @@ func (r *reader) roster() *Roster {
 }
 
 // ErrRestoredJoint refuses a step that the lost ledger may have sent.
-var ErrRestoredJoint = errors.New("a joint run cannot go on from a checkpoint, because it would use its masks again")
+var ErrRestoredJoint = errors.New("a site whose ledger was restored cannot go on with the others, since it lacks steps that they may have taken")
 
 // mayPlanJoint holds a Plan of a joint phase to one vector under each mask.
 func (r *run) mayPlanJoint() error {
 	switch {
 	case len(r.restores) > 0:
 		return ErrRestoredJoint
-	case r.open != nil && r.open.sent:
+	case r.open != nil && r.open.sent && !r.stale():
 		return errors.New("the share of the open plan may have been sent; it is sent again, not replaced")
 	}
 	return nil
 }
 
+var errStalePlan = errors.New("a share that was drawn for a larger roster is sent")
+
 func (r *run) send(e Send) error {
 	switch {
 	case r.open == nil || r.open.id != e.Plan || !r.open.charged || r.open.charge != e.Charge:
 		return errors.New("a share is sent without the charge of its plan")
+	case r.stale():
+		return errStalePlan
 	case !r.mechanism().Joint():
 		return errors.New("a share is sent in a phase of one site")
 	case r.open.sent:
 		return errors.New("a second share of one plan")
 	}
 	r.open.sent = true
+	return nil
+}
+
+func (r *run) bind(e Bind) error {
+	switch {
+	case r.open == nil || r.open.id != e.Plan || !r.open.sent:
+		return errors.New("a share is bound to an attempt before its Send")
+	case r.stale():
+		return errStalePlan
+	case r.open.attempt != Hash{}:
+		return errors.New("a share is bound to a second attempt")
+	}
+	r.open.attempt = e.Attempt
 	return nil
 }

@@ -9,10 +9,10 @@ import (
 )
 
 func jointAdmit() Admit {
-	m := plan.Mechanism{Phase: "p", Everyone: true, Dim: 1, Delta: 100, SigmaInt: 400, ClipNorm: 1, Steps: 2, Reserve: 2, Divisor: 10, Sites: 2, Trusted: 2}
+	m := plan.Mechanism{Phase: "p", Everyone: true, Dim: 1, Delta: 100, SigmaInt: 400, ClipNorm: 1, Steps: 2, Reserve: 2, Divisor: 10, Sites: 3, Trusted: 2}
 	return Admit{
 		Run: RunID{1}, Domain: PublicPrefix + "d", Unit: UnitImage, Budget: Budget{1e6, 1, 5}, Phases: []plan.Mechanism{m}, Costs: []uint64{1},
-		Roster: &Roster{Sites: []string{"north", "south"}, Self: 1, Agreement: Hash{7}},
+		Roster: &Roster{Sites: []string{"north", "south", "east"}, Self: 1, Agreement: Hash{7}},
 	}
 }
 
@@ -27,7 +27,28 @@ func TestOneShareIsSentOfEachStep(t *testing.T) {
 		"plan charge send send":                                    "a second share",
 		"plan send":                                                "without the charge",
 		"plan charge commit":                                       "has sent no share",
-		"plan charge send restore plan":                            "use its masks again",
+		"plan charge send restore plan":                            "cannot go on with the others",
+
+		"plan charge send bind commit": "",
+		"plan charge bind":             "before its Send",
+		"plan charge send bind bind":   "a second attempt",
+
+		"plan charge send bind -north plan charge send bind commit": "",
+		"plan charge send bind -north commit":                       "",
+		"plan -north charge send commit":                            "",
+		"plan charge send -both plan charge commit":                 "",
+		"plan charge send restore -both plan charge commit":         "",
+		"plan charge send restore -north plan":                      "cannot go on with the others",
+		"plan charge -north send":                                   "a larger roster",
+		"plan charge send -north bind":                              "a larger roster",
+		"plan charge -both commit":                                  "has sent no share",
+		"-north plan charge send plan":                              "sent again, not replaced",
+		"-both plan charge send":                                    "a phase of one site",
+		"-north -north":                                             "only become smaller",
+		"-north -east":                                              "only become smaller",
+		"-self":                                                     "only other sites",
+		"-stranger":                                                 "only other sites",
+		"complete -north":                                           "no joint phase left",
 	} {
 		var m Machine
 		var err error
@@ -56,6 +77,11 @@ func TestOneShareIsSentOfEachStep(t *testing.T) {
 				apply(Charge{admit.Run, m.Head(), id, charge})
 			case "send":
 				apply(Send{admit.Run, m.Head(), id, charge, Hash{3}})
+			case "bind":
+				apply(Bind{admit.Run, m.Head(), id, Hash{4}})
+			case "-north", "-self", "-east", "-both", "-stranger":
+				sets := map[string]SiteSet{"-north": 1, "-self": 2, "-east": 4, "-both": 5, "-stranger": 8}
+				apply(Exclude{admit.Run, m.Head(), sets[word]})
 			case "commit":
 				apply(Commit{Run: admit.Run, Prev: m.Head(), Plan: id, Charge: charge})
 			case "complete":
@@ -73,9 +99,9 @@ func TestOneShareIsSentOfEachStep(t *testing.T) {
 func TestARunsRosterFitsItsPhases(t *testing.T) {
 	for want, change := range map[string]func(*Admit){
 		"if and only if":      func(a *Admit) { a.Roster = nil },
-		"not among those":     func(a *Admit) { a.Roster.Self = 2 },
+		"not among those":     func(a *Admit) { a.Roster.Self = 3 },
 		"two sites of a run":  func(a *Admit) { a.Roster.Sites[1] = "north" },
-		"has other sites":     func(a *Admit) { a.Phases[0].Sites = 3 },
+		"has other sites":     func(a *Admit) { a.Phases[0].Sites = 4 },
 		"has no test mode":    func(a *Admit) { a.TestMode, a.Budget.EpsilonMicro = true, Unlimited },
 		"the name of the sit": func(a *Admit) { a.Roster.Sites[0] = "a\nb" },
 	} {

@@ -40,6 +40,9 @@ type run struct {
 	kinds    []string // those that any Plan names
 	last     []byte   // the run's last accepted Commit: it alone is accepted twice
 	restores []Restore
+
+	without   SiteSet // of the last Exclude
+	stretches []Stretch
 }
 
 type phase struct {
@@ -55,7 +58,9 @@ type openPlan struct {
 	plan    Plan
 	charged bool
 	charge  ChargeID
+	without SiteSet // at the time of the charge
 	sent    bool
+	attempt Hash
 }
 
 // Answer is the machine's own word on one entry. Err is nil exactly if the
@@ -142,6 +147,10 @@ func (m *Machine) step(id RunID, r *run, e Entry, raw []byte) (ChargeReceipt, er
 		return ChargeReceipt{&receipt{plan: e.Plan, charge: e.Charge, mechanism: r.mechanism(), testMode: r.admit.TestMode}}, nil
 	case Send:
 		return ChargeReceipt{}, r.send(e)
+	case Bind:
+		return ChargeReceipt{}, r.bind(e)
+	case Exclude:
+		return ChargeReceipt{}, r.exclude(e)
 	case Commit:
 		err := r.commit(e)
 		if err == nil {
@@ -163,7 +172,8 @@ func (r *run) current() int {
 	return slices.IndexFunc(r.phases, func(p phase) bool { return !p.done })
 }
 
-func (r *run) mechanism() plan.Mechanism { return r.admit.Phases[r.current()] }
+// mechanism returns that of the current phase, among the sites that remain.
+func (r *run) mechanism() plan.Mechanism { return r.admit.Phases[r.current()].Without(r.without.Len()) }
 
 func (r *run) plan(e Plan, id PlanID) error {
 	i := r.current()
@@ -171,7 +181,7 @@ func (r *run) plan(e Plan, id PlanID) error {
 		return fmt.Errorf("run %s is complete", e.Run)
 	}
 	m, p := r.admit.Phases[i], &r.phases[i]
-	if err := r.mayPlanJoint(); m.Joint() && err != nil {
+	if err := r.mayPlanJoint(); r.mechanism().Joint() && err != nil {
 		return err
 	}
 	_, used := r.nonces[e.Nonce]
@@ -212,6 +222,7 @@ func (r *run) charge(e Charge) error {
 	r.domain.beginCharging()
 	p.charges++
 	r.open.charged, r.open.charge = true, e.Charge
+	r.open.without = r.without
 	return nil
 }
 
@@ -221,11 +232,12 @@ func (r *run) commit(e Commit) error {
 		return errors.New("a commit of a plan that is not open")
 	case !r.open.charged || r.open.charge != e.Charge:
 		return errors.New("a commit without the charge of its plan")
-	case r.mechanism().Joint() && !r.open.sent:
+	case (r.mechanism().Joint() || r.stale()) && !r.open.sent:
 		return errors.New("a commit of a total to which this site has sent no share")
 	case e.PrevState != r.open.plan.State:
 		return errors.New("a commit begins from another state than its plan")
 	}
+	r.noteSites()
 	p := &r.phases[r.current()]
 	p.commits++
 	p.state = e.NewState

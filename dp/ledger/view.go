@@ -45,7 +45,10 @@ type RunView struct {
 	Kinds []string
 	// Restores are the restorations from a checkpoint after which entries were lost.
 	Restores []Restore
-	Used     uint64 // as in DomainView
+	// Without are the sites that a joint run has left out, and Stretches say who took part in its committed steps.
+	Without   SiteSet
+	Stretches []Stretch
+	Used      uint64 // as in DomainView
 }
 
 // BeyondSteps is how many charges the run has beyond its steps: what crashes have cost it. One
@@ -84,6 +87,9 @@ type OpenPlan struct {
 	Charged bool
 	Charge  ChargeID // if Charged
 	Sent    bool     // it has its Send
+	Attempt Hash     // of its Bind; zero before
+	Without SiteSet  // the sites that were left out when it was charged
+	Stale   bool     // more have been since: see Exclude
 }
 
 // View returns a copy of the machine's state.
@@ -114,12 +120,15 @@ func (d *domain) view() DomainView {
 
 func (r *run) view() RunView {
 	v := RunView{Admit: r.admit, Closed: r.closed, Arithmetic: r.plans, Kinds: slices.Clone(r.kinds), Used: r.used(), Restores: slices.Clone(r.restores)}
+	v.Without = r.without
+	v.Stretches = slices.Clone(r.stretches)
 	for i, p := range r.phases {
 		v.Phases = append(v.Phases, PhaseView{Mechanism: r.admit.Phases[i], Charges: p.charges,
 			Commits: p.commits, Lost: p.lost, Restored: p.restored, Complete: p.done, Started: p.started, State: p.state})
 	}
 	if r.open != nil {
-		v.Open = &OpenPlan{ID: r.open.id, Plan: r.open.plan, Charged: r.open.charged, Charge: r.open.charge, Sent: r.open.sent}
+		v.Open = &OpenPlan{ID: r.open.id, Plan: r.open.plan, Charged: r.open.charged, Charge: r.open.charge, Sent: r.open.sent,
+			Attempt: r.open.attempt, Without: r.open.without, Stale: r.stale()}
 	}
 	return v
 }

@@ -75,3 +75,27 @@ func (m Mechanism) validateShare() error {
 	}
 	return nil
 }
+
+// Without returns the mechanism of a joint phase's steps once so many sites are left out. Each of them may have
+// been a trusted one, so h' = max(1, h − sites), and the shares grow. A site that is left alone draws the whole noise.
+// Sampling rate, Delta and SigmaInt stay, and so does ε.
+func (m Mechanism) Without(sites int) Mechanism {
+	if m.Sites-sites < 2 {
+		m.Sites = 0
+		m.Trusted = 0
+		return m
+	}
+	m.Sites -= sites
+	m.Trusted = max(1, m.Trusted-sites)
+	return m
+}
+
+// Rescale multiplies a total that was released without so many sites by σ_total/σ'_total, in place. Its noise is then
+// that of Total, which the learners count on: they see a run with fewer units than its nominal size.
+func (m Mechanism) Rescale(total []int32, sites int) {
+	planned := m.totalSigma()
+	drawn := m.Without(sites).totalSigma()
+	for i, v := range total {
+		total[i] = int32(min(max(int64(v)*planned/drawn, math.MinInt32), math.MaxInt32))
+	}
+}

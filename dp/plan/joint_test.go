@@ -101,3 +101,24 @@ func TestASumOfRoundedSharesIsPostProcessingOfOneDraw(t *testing.T) {
 		}
 	}
 }
+
+// Whichever sites were left out, the trusted ones that must remain make up the noise.
+func TestASmallerRosterMakesUpTheNoise(t *testing.T) {
+	m := Mechanism{SigmaInt: 10_000}
+	for m.Sites = 2; m.Sites <= 8; m.Sites++ {
+		for m.Trusted = 1; m.Trusted <= m.Sites; m.Trusted++ {
+			for gone := range m.Sites {
+				rest := m.Without(gone)
+				s := rest.ShareSigma()
+				if trusted := int64(max(1, m.Trusted-gone)); trusted*s*s < m.SigmaInt*m.SigmaInt {
+					t.Errorf("%+v without %d sites: %d shares of %d are too little", m, gone, trusted, s)
+				}
+				noise := []int32{int32(float64(s) * math.Sqrt(float64(m.Sites-gone)))}
+				m.Rescale(noise, gone)
+				if want := m.Total().SigmaInt; math.Abs(float64(int64(noise[0])-want)) > 4 {
+					t.Errorf("%+v without %d sites: learners see noise of %d, and expect %d", m, gone, noise[0], want)
+				}
+			}
+		}
+	}
+}
