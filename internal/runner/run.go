@@ -113,7 +113,11 @@ func Run(ctx context.Context, spec *config.RunSpec, opts RunOptions, obs watch.O
 	if opts.TestSeed != nil && !spec.Data.Public {
 		return nil, fmt.Errorf("--test-seed makes the noise predictable, so it needs data.public: true, which says that the images are no secret")
 	}
-	resolved, err := runplan.ResolveAt(spec, cmp.Or(opts.Base, spec.Base))
+	resolve := runplan.ResolveAt
+	if disk.Exists(opts.Out, "stages", rundir.StageReport) { // nothing is trained, so the method may be superseded
+		resolve = runplan.LoadFinished
+	}
+	resolved, err := resolve(spec, cmp.Or(opts.Base, spec.Base))
 	if err != nil {
 		return nil, err
 	}
