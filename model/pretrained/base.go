@@ -95,6 +95,8 @@ type Base struct {
 	Traits Traits
 	Hash   string // sha256 over config and weights
 	Source string // as the config names it
+	// Assumed says that no file states what the network predicts, so that Traits has diffusers' defaults.
+	Assumed bool
 	// Autoencoder takes images to what the network works on, and back; nil: that is pixels.
 	Autoencoder *autoencoder.Autoencoder
 
@@ -125,7 +127,7 @@ func Load(source string) (*Base, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Base{Base: network, Traits: traits, Hash: hash, Source: source}
+	b := &Base{Base: network, Traits: traits, Hash: hash, Source: source, Assumed: !place.traits && !place.stated}
 	if err := b.loadAutoencoder(place); err != nil {
 		return nil, err
 	}
@@ -214,7 +216,12 @@ func loadTraits(files fs.FS, place location, network *unet.Base) (Traits, error)
 	content, err := readTraits(files, place)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && place.scheduler != "":
+		if place.inferred {
+			network.Notes = append(network.Notes, "the base is taken to have been trained with "+place.scheduler)
+		}
 		return t, loadScheduler(place.scheduler, &t)
+	case errors.Is(err, fs.ErrNotExist) && place.stated:
+		return t, nil
 	case errors.Is(err, fs.ErrNotExist):
 		network.Notes = append(network.Notes, fmt.Sprintf("the base has no %s, no %s: taken for a network that predicts %s on the %s schedule of %d timesteps", traitsFile, SchedulerFile, t.Prediction, t.Schedule, t.Timesteps))
 		return t, nil

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/cluster/bases"
+	"github.com/dploda/dploda/internal/nn/diffusers"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/unet"
@@ -23,7 +24,7 @@ func filesOf(source string) (map[string]string, error) {
 	}
 	files := map[string]string{
 		unet.ConfigFile:  filepath.Join(place.network, unet.ConfigFile),
-		unet.WeightsFile: filepath.Join(place.network, unet.WeightsFile),
+		unet.WeightsFile: diffusers.WeightsPath(place.network),
 	}
 	switch traits := filepath.Join(place.network, traitsFile); {
 	case disk.Exists(traits):
@@ -32,9 +33,8 @@ func filesOf(source string) (map[string]string, error) {
 		files[SchedulerFile] = place.scheduler
 	}
 	if place.coder != "" {
-		for _, name := range []string{unet.ConfigFile, unet.WeightsFile} {
-			files[AutoencoderFolder+"/"+name] = filepath.Join(place.coder, name)
-		}
+		files[AutoencoderFolder+"/"+unet.ConfigFile] = filepath.Join(place.coder, unet.ConfigFile)
+		files[AutoencoderFolder+"/"+unet.WeightsFile] = diffusers.WeightsPath(place.coder)
 	}
 	for _, name := range []string{EncoderFile, ImagesFile} {
 		if disk.Exists(place.network, name) {
@@ -58,7 +58,7 @@ func Open(source, config string) (*bases.Source, error) {
 	}
 	merged := map[string][]byte{}
 	for name, path := range files {
-		if filepath.Base(path) == unet.WeightsFile {
+		if filepath.Base(name) == unet.WeightsFile {
 			path = safetensors.Locate(path)
 		}
 		if safetensors.IsIndex(path) {

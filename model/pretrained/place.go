@@ -31,6 +31,8 @@ type location struct {
 	network   string // the folder of config.json
 	scheduler string // scheduler_config.json, or ""
 	coder     string // the autoencoder's folder, or ""
+	stated    bool   // a scheduler was found, even if it only repeats the defaults
+	inferred  bool   // only its nearness says that the scheduler is the network's
 	traits    bool   // there is a dploda.json
 }
 
@@ -52,31 +54,30 @@ func locate(source string) (location, error) {
 	if l.traits = disk.Exists(l.network, traitsFile); l.traits {
 		return l, nil
 	}
-	folders := []string{l.network}
-	if pipeline := pipelineOf(l.network); pipeline != "" {
+	pipeline := pipelineOf(l.network)
+	if pipeline != "" {
 		coder, err := coderOf(pipeline)
 		if err != nil {
 			return location{}, err
 		}
 		l.coder = cmp.Or(coder, l.coder)
-		// The first pipelines kept all in one folder.
-		folders = []string{filepath.Join(pipeline, pipelineScheduler), pipeline, l.network}
 	}
-	for _, folder := range folders {
-		if path := filepath.Join(folder, SchedulerFile); disk.Exists(path) {
-			l.scheduler = path
-			break
-		}
+	var err error
+	if l.scheduler, err = findScheduler(l.network, pipeline); err != nil {
+		return location{}, err
 	}
-	if l.scheduler != "" && !l.knownToFirst() && saysNothing(l.scheduler) {
+	l.stated = l.scheduler != ""
+	l.inferred = l.stated && pipeline == "" && !l.inUsualPlace()
+	if l.stated && !l.inUsualPlace() && saysDefaults(l.scheduler) {
 		l.scheduler = ""
 	}
 	return l, nil
 }
 
-// knownToFirst says whether the first release found the scheduler, too. Runs know a base by what is
-// said of it: one that says in other words what that release assumed would be another base to them.
-func (l location) knownToFirst() bool {
+// inUsualPlace reports whether the scheduler lies beside the network or in its pipeline's scheduler/.
+// One that lies elsewhere and only repeats the defaults is left out of the traits, since stored runs
+// know their base by a digest of these.
+func (l location) inUsualPlace() bool {
 	above := filepath.Join(l.network, "..")
 	return l.scheduler == filepath.Join(l.network, SchedulerFile) ||
 		disk.Exists(above, PipelineIndex) && l.scheduler == filepath.Join(above, pipelineScheduler, SchedulerFile)

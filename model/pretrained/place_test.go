@@ -58,6 +58,21 @@ func TestWhereABaseLies(t *testing.T) {
 	if err := os.Symlink(filepath.Join(root, "latent", "unet"), filepath.Join(root, "link")); err != nil {
 		t.Fatal(err)
 	}
+	network("script/best_model")
+	network("script/checkpoints/epoch-3")
+	write("script/noise_scheduler/scheduler_config.json", ddpmScheduler)
+	network("beside/ema")
+	write("beside/scheduler_config.json", ddpmScheduler)
+	network("named/unet")
+	write("named/model_index.json", `{"sampler": ["diffusers", "HeunDiscreteScheduler"]}`)
+	write("named/sampler/scheduler_config.json", strings.NewReplacer("DDPM", "HeunDiscrete", "null", "null, \"x\": -Infinity").Replace(ddpmScheduler))
+	network("two/model")
+	write("two/train_scheduler/scheduler_config.json", ddpmScheduler)
+	write("two/val_scheduler/scheduler_config.json", `{}`)
+	network("accelerate")
+	if err := os.Rename(filepath.Join(root, "accelerate", unet.WeightsFile), filepath.Join(root, "accelerate", "model.safetensors")); err != nil {
+		t.Fatal(err)
+	}
 	network("ve/unet")
 	write("ve/model_index.json", `{}`)
 	write("ve/scheduler/scheduler_config.json", `{"_class_name": "ScoreSdeVeScheduler"}`)
@@ -76,6 +91,9 @@ func TestWhereABaseLies(t *testing.T) {
 		{"renamed/unet", 0, `renamed/model_index.json names a "movq"`},
 		{"copied/unet", 0, `copied/vae/config.json: _class_name is ""`},
 		{"collection/mine", 1000, ""}, {"parts/unet", 500, ""}, {"pipe/checkpoint-9/unet", 500, ""},
+		{"script/best_model", 500, ""}, {"script/checkpoints/epoch-3", 500, ""}, {"beside/ema", 500, ""},
+		{"named", 500, ""}, {"named/unet", 500, ""}, {"accelerate", 1000, ""},
+		{"two/model", 0, "differ in prediction or noise"},
 		{"ve/unet", 0, "ve/scheduler/scheduler_config.json: _class_name is"},
 		{"ve", 0, "ve/scheduler/scheduler_config.json: _class_name is"},
 		{"nowhere", 0, "a diffusers pipeline's folder with such a unet/"},
@@ -96,7 +114,8 @@ func TestWhereABaseLies(t *testing.T) {
 		if b.Traits.Timesteps != c.timesteps || (c.timesteps == 500) != (b.Traits.Prediction == diffusion.Velocity) {
 			t.Errorf("%s: %+v", c.source, b.Traits)
 		}
-		if wantNote := c.timesteps == 1000; wantNote != (len(b.Notes) == 1) {
+		inferred := strings.HasPrefix(c.source, "script/") || c.source == "beside/ema"
+		if b.Assumed != (c.timesteps == 1000) || (b.Assumed || inferred) != (len(b.Notes) == 1) {
 			t.Errorf("%s: notes %q", c.source, b.Notes)
 		}
 		if c.source == "pipe" { // as it was taken, so it comes back
@@ -116,8 +135,8 @@ func TestWhereABaseLies(t *testing.T) {
 	}
 }
 
-// TestUsualSchedulerChangesNoBase: the first release overlooked the scheduler of a pipeline that was
-// copied without its index. Its runs go on where that says what was assumed.
+// TestUsualSchedulerChangesNoBase: stored runs that were begun without a base's scheduler go on where
+// that says what was assumed.
 func TestUsualSchedulerChangesNoBase(t *testing.T) {
 	root := t.TempDir()
 	folder, scheduler := filepath.Join(root, "unet"), filepath.Join(root, "scheduler")

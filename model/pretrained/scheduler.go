@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/dploda/dploda/internal/storage/disk"
@@ -16,9 +17,8 @@ const SchedulerFile = "scheduler_config.json"
 // maxSchedulerBytes bounds scheduler_config.json and dploda.json; real ones have less than 1 kB.
 const maxSchedulerBytes = 1 << 20
 
-// betaSchedulers are the schedulers of diffusers whose noise is given by β as
-// DDPM's is, with the same defaults; they differ in how they sample, which a
-// dploda config chooses itself.
+// betaSchedulers are the schedulers of diffusers that have DDPM's defaults for β. Any other is taken
+// if its file states a beta_schedule: it then differs only in how it samples, which a run's config chooses.
 var betaSchedulers = []string{
 	"DDPMScheduler", "DDPMParallelScheduler", "DDIMScheduler", "DDIMParallelScheduler", "PNDMScheduler",
 	"DPMSolverMultistepScheduler", "DPMSolverSinglestepScheduler", "DEISMultistepScheduler", "UniPCMultistepScheduler",
@@ -37,23 +37,37 @@ type scheduler struct {
 	End        *float64              `json:"beta_end"`
 	Trained    json.RawMessage       `json:"trained_betas"`
 	Rescaled   bool                  `json:"rescale_betas_zero_snr"`
+	Shift      *float64              `json:"snr_shift_scale"`
 	Flow       bool                  `json:"use_flow_sigmas"`
 	// PredictEpsilon is what diffusers had before prediction_type: false is "sample".
 	PredictEpsilon *bool `json:"predict_epsilon"`
+}
+
+// stringOrNonFinite matches a JSON string, or a word that Python's json writes for a number that is not finite.
+var stringOrNonFinite = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|-?Infinity|NaN`)
+
+// quoteNonFinite turns such words into strings. DPMSolver's lambda_min_clipped is -Infinity by default.
+func quoteNonFinite(content []byte) []byte {
+	return stringOrNonFinite.ReplaceAllFunc(content, func(word []byte) []byte {
+		if word[0] == '"' {
+			return word
+		}
+		return fmt.Appendf(nil, "%q", word)
+	})
 }
 
 // parseScheduler sets in t what a scheduler_config.json says. Its errors name
 // the key.
 func parseScheduler(content []byte, t *Traits) error {
 	var s scheduler
-	if err := json.Unmarshal(content, &s); err != nil {
+	if err := json.Unmarshal(quoteNonFinite(content), &s); err != nil {
 		var mistyped *json.UnmarshalTypeError
 		if errors.As(err, &mistyped) && mistyped.Field != "" {
 			return fmt.Errorf("%s must not be a %s", mistyped.Field, mistyped.Value)
 		}
 		return errors.New("it is not a JSON object")
 	}
-	if s.Class != "" && !slices.Contains(betaSchedulers, s.Class) {
+	if s.Class != "" && s.Schedule == nil && !slices.Contains(betaSchedulers, s.Class) {
 		return fmt.Errorf("_class_name is %q, whose noise dploda does not know; it takes networks that were trained with %s or one like it", s.Class, betaSchedulers[0])
 	}
 	if len(s.Trained) > 0 && string(s.Trained) != "null" {
@@ -61,6 +75,9 @@ func parseScheduler(content []byte, t *Traits) error {
 	}
 	if s.Rescaled {
 		return errors.New("rescale_betas_zero_snr is true; dploda takes schedules as they are, without the rescaling to zero signal")
+	}
+	if s.Shift != nil && *s.Shift != 1 {
+		return errors.New("snr_shift_scale is not 1; dploda takes schedules as they are, without a shift of the signal")
 	}
 	if s.Flow {
 		return errors.New("use_flow_sigmas is true; dploda takes denoising networks, not flows")
@@ -116,9 +133,8 @@ func (t Traits) WithoutScheduler() Traits {
 	return t
 }
 
-// saysNothing says whether a scheduler_config.json is of the network that a base without one is
-// taken for.
-func saysNothing(path string) bool {
+// saysDefaults reports whether a scheduler_config.json says what is assumed of a base without one.
+func saysDefaults(path string) bool {
 	usual := Traits{}.WithoutScheduler()
 	t := usual
 	if loadScheduler(path, &t) != nil {

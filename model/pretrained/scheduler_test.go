@@ -72,6 +72,8 @@ func TestSchedulersThatAreRefused(t *testing.T) {
 		`{"num_train_timesteps": 1}`:                               "a noise schedule needs 2 to 65536 timesteps, but has 1",
 		`{"trained_betas": [0.1]}`:                                 "trained_betas holds a schedule of its own; dploda takes beta_schedule linear, scaled_linear and squaredcos_cap_v2",
 		`{"rescale_betas_zero_snr": true}`:                         "rescale_betas_zero_snr is true; dploda takes schedules as they are, without the rescaling to zero signal",
+		`{"beta_end": NaN}`:                                        "beta_end must not be a string",
+		`{"snr_shift_scale": 3}`:                                   "snr_shift_scale is not 1; dploda takes schedules as they are, without a shift of the signal",
 		`{"use_flow_sigmas": true}`:                                "use_flow_sigmas is true; dploda takes denoising networks, not flows",
 		`{"_class_name": "ScoreSdeVeScheduler"}`:                   `_class_name is "ScoreSdeVeScheduler", whose noise dploda does not know; it takes networks that were trained with DDPMScheduler or one like it`,
 	} {

@@ -45,7 +45,7 @@ func LoadBase(folder string) (*Base, error) {
 	}
 	base, err := FromTensors(c, tensors)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", filepath.Join(folder, WeightsFile), err)
+		return nil, fmt.Errorf("%s: %w", diffusers.WeightsPath(folder), err)
 	}
 	base.Notes = notes
 	return base, nil

@@ -27,15 +27,28 @@ const maxConfigBytes = 1 << 20
 // ReadConfig returns the content of a config.json.
 func ReadConfig(path string) ([]byte, error) { return disk.ReadRegular(path, maxConfigBytes) }
 
+// WeightsPath returns where a folder's weights are, as safetensors.ReadWeights takes it: under diffusers'
+// name or, failing that, under the one that accelerate and safetensors' save_model give.
+func WeightsPath(folder string) string {
+	usual, other := filepath.Join(folder, WeightsFile), filepath.Join(folder, "model.safetensors")
+	if !disk.Exists(safetensors.Locate(usual)) && disk.Exists(safetensors.Locate(other)) {
+		return other
+	}
+	return usual
+}
+
 // ReadWeights returns the tensors of a folder and their file's metadata.
 func ReadWeights(folder string) ([]safetensors.Tensor, map[string]string, error) {
-	tensors, metadata, err := safetensors.ReadWeights(filepath.Join(folder, WeightsFile), nil)
+	tensors, metadata, err := safetensors.ReadWeights(WeightsPath(folder), nil)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return tensors, metadata, err
 	}
 	others, _ := filepath.Glob(filepath.Join(folder, "diffusion_pytorch_model*.safetensors*")) // the pattern is right
 	if len(others) > 0 {
 		return nil, nil, fmt.Errorf("%w; there is %s: load that variant or those shards in diffusers and save them again as one file with save_pretrained", err, filepath.Base(others[0]))
+	}
+	if others, _ = filepath.Glob(filepath.Join(folder, "*.safetensors")); len(others) > 0 {
+		return nil, nil, fmt.Errorf("%w; there is %s: give it that name if it holds the network", err, filepath.Base(others[0]))
 	}
 	return nil, nil, fmt.Errorf("%w; dploda reads safetensors only, so save a .bin checkpoint again with safe_serialization=True", err)
 }

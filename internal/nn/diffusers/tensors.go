@@ -11,11 +11,11 @@ import (
 
 // Match returns the values of a network's parameters by name. Tensors that are missing, unknown,
 // of other dimensions or not finite are errors. Old names of attention's layers are accepted, and
-// names of a network that was wrapped to be compiled or trained in parallel.
+// names of a network that was wrapped to be compiled or trained in parallel, or was a field of another module.
 func Match(params []device.Param, tensors []safetensors.Tensor) (map[string][]float32, error) {
-	given := map[string]safetensors.Tensor{}
+	given, prefix := map[string]safetensors.Tensor{}, outerPrefix(params, tensors)
 	for _, t := range tensors {
-		name := modernName(t.Name)
+		name := strings.TrimPrefix(modernName(t.Name), prefix)
 		if _, twice := given[name]; twice {
 			return nil, fmt.Errorf("it holds tensor %q twice, under two names", name)
 		}
@@ -37,11 +37,24 @@ func Match(params []device.Param, tensors []safetensors.Tensor) (map[string][]fl
 		delete(given, p.Name)
 	}
 	for _, t := range tensors {
-		if _, extra := given[modernName(t.Name)]; extra {
+		if _, extra := given[strings.TrimPrefix(modernName(t.Name), prefix)]; extra {
 			return nil, fmt.Errorf("tensor %q has no place in the network of the config", t.Name)
 		}
 	}
 	return values, nil
+}
+
+// outerPrefix returns what stands before the name of the network's first parameter, as "unet." does in
+// "unet.conv_in.weight", if all tensors begin with it.
+func outerPrefix(params []device.Param, tensors []safetensors.Tensor) string {
+	for _, t := range tensors {
+		prefix, ok := strings.CutSuffix(modernName(t.Name), "."+params[0].Name)
+		outside := func(t safetensors.Tensor) bool { return !strings.HasPrefix(modernName(t.Name), prefix+".") }
+		if ok && !slices.ContainsFunc(tensors, outside) {
+			return prefix + "."
+		}
+	}
+	return ""
 }
 
 func notFinite(v float32) bool { return v-v != 0 }
@@ -55,8 +68,8 @@ var oldNames = map[string]string{
 }
 
 // wrappers are the parts of a name that stand for what the network, or a block of it, was
-// wrapped in when it was saved: compiled, or trained on several devices.
-var wrappers = []string{"_orig_mod", "module", "_fsdp_wrapped_module", "_checkpoint_wrapped_module"}
+// wrapped in when it was saved: compiled, trained on several devices, or by Opacus.
+var wrappers = []string{"_orig_mod", "module", "_module", "_fsdp_wrapped_module", "_checkpoint_wrapped_module"}
 
 // modernName is a tensor's name in today's diffusers, for the network by itself.
 func modernName(name string) string {
