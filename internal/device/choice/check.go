@@ -18,7 +18,7 @@ const checkTolerance = 0.05
 const checkExamples = 4
 
 // Check takes one step of a small network on a GPU, twice, and compares it with the
-// processor's. A GPU that was lost since it was opened fails it. There is nothing to
+// processor's. It then checks the kernels that clip, exactly. A GPU that was lost since it was opened fails it. There is nothing to
 // check about the processor.
 func (d *Device) Check() error {
 	if !d.Beside() {
@@ -49,7 +49,7 @@ func check(d device.Device) error {
 	case !slices.Equal(got, again):
 		return errors.New("the same step gives other bits the second time")
 	}
-	return nil
+	return checkClipping(d, examples)
 }
 
 // near compares vectors by the norm of their difference. No number is near anything.
@@ -63,43 +63,57 @@ func near(got, want []float32) bool {
 }
 
 // takeStep returns the gradients of so many examples, one after another.
-func takeStep(d device.Device, examples int) ([]float32, error) {
+func takeStep(d device.Device, examples int) (all []float32, err error) {
+	err = afterStep(d, examples, -1, func(_ device.Stream, gradients [][]float32) error {
+		all = slices.Concat(gradients...)
+		return nil
+	})
+	return all, err
+}
+
+// afterStep runs the check's network on so many examples, and calls use with the stream and their
+// gradients. The lane poisoned, if there is such a one, gets a NaN among its inputs.
+func afterStep(d device.Device, examples, poisoned int, use func(s device.Stream, gradients [][]float32) error) error {
 	list, err := checkList()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	exe, err := d.Compile(list)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer device.Close(exe)
 	for _, p := range list.Params() {
 		if err := exe.SetParam(p.Name, wave(p.Len(), len(p.Name), 0.5)); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	s, err := exe.NewStream()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for lane := range examples {
 		for i, in := range list.Inputs {
-			if err := s.SetInput(in.Name, lane, wave(list.Shapes[in.Value].Len(), 10*lane+i, 1)); err != nil {
-				return nil, err
+			values := wave(list.Shapes[in.Value].Len(), 10*lane+i, 1)
+			if lane == poisoned {
+				values[0] = float32(math.NaN())
+			}
+			if err := s.SetInput(in.Name, lane, values); err != nil {
+				return err
 			}
 		}
 	}
 	if err := s.Run(); err != nil {
-		return nil, err
+		return err
 	}
-	n := list.Trainable()
-	all := make([]float32, examples*n)
-	for lane := range examples {
-		if err := s.Gradient(lane, all[lane*n:(lane+1)*n]); err != nil {
-			return nil, err
+	gradients := make([][]float32, examples)
+	for lane := range gradients {
+		gradients[lane] = make([]float32, list.Trainable())
+		if err := s.Gradient(lane, gradients[lane]); err != nil {
+			return err
 		}
 	}
-	return all, nil
+	return use(s, gradients)
 }
 
 // wave is numbers without a pattern that a kernel could hide a mistake in.

@@ -116,8 +116,12 @@ func TestOpen(t *testing.T) {
 		err   error
 		wrong string // in the error of an explicit choice; empty: it is taken
 	}{
-		"sound":     {spoil: sound},
-		"rounding":  {spoil: func(_ int, g []float32) { g[0] *= 1.01 }},
+		"sound": {spoil: sound},
+		"rounding": {spoil: func(run int, g []float32) {
+			if run <= 2 { // the later runs hold the gradients against their own norms and sums
+				g[0] *= 1.01
+			}
+		}},
 		"absent":    {spoil: sound, err: errors.New("no driver"), wrong: "no driver"},
 		"wrong":     {spoil: func(_ int, g []float32) { clear(g[len(g)/2:]) }, wrong: "something else than the processor"},
 		"unsteady":  {spoil: func(run int, g []float32) { g[0] *= 1 + float32(run)/1e5 }, wrong: "other bits the second time"},
