@@ -27,7 +27,7 @@ x-coordinator: &coordinator
   <<: *node
   # SIGTERM: hand over the lead, finish or abandon the step, write a checkpoint.
   stop_grace_period: 2m
-  environment: [DPLODA_RELAY_LOGIN, HTTPS_PROXY] # for joint runs: from the shell or .env, if they are set
+  environment: [DPLODA_RELAY_LOGIN, HTTPS_PROXY, NO_PROXY] # for joint runs: from the shell or .env, if they are set
 
 x-worker: &worker
   <<: *node

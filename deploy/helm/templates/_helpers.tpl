@@ -157,6 +157,7 @@ spec:
           env:
             {{- if eq .kind "gpu" }}
             - {name: DPLODA_DEVICE, value: cuda} # not the CPU where there is no GPU
+            - {name: CUDA_CACHE_PATH, value: /tmp/cuda} # the driver keeps compiled kernels there
             {{- end }}
             - name: COORDINATORS
               valueFrom: {configMapKeyRef: {name: dploda, key: coordinators}}

@@ -84,7 +84,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: COORDINATORS
               valueFrom: {configMapKeyRef: {name: dploda, key: coordinators}}
-          envFrom: # for joint runs: DPLODA_RELAY_LOGIN and HTTPS_PROXY
+          envFrom: # for joint runs: DPLODA_RELAY_LOGIN, HTTPS_PROXY and NO_PROXY
             - secretRef: {name: dploda-relay, optional: true}
           ports:
             - {name: peer, containerPort: 7400}

@@ -75,6 +75,7 @@ spec:
             - --admin=127.0.0.1:7404
           env:
             - {name: DPLODA_DEVICE, value: cuda} # not the CPU where there is no GPU
+            - {name: CUDA_CACHE_PATH, value: /tmp/cuda} # the driver keeps compiled kernels there
             - name: COORDINATORS
               valueFrom: {configMapKeyRef: {name: dploda, key: coordinators}}
             - name: THREADS
