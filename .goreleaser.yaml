@@ -5,7 +5,7 @@ project_name: dploda
 env: [CGO_ENABLED=0]
 
 before:
-  hooks: [go run ./tools/licenses THIRD_PARTY_LICENSES.txt]
+  hooks: [go run -C tools ./licenses ../THIRD_PARTY_LICENSES.txt]
 
 builds:
   - id: cpu

@@ -9,7 +9,7 @@ RUN go mod download
 COPY . .
 # Static: the image below holds no C library.
 RUN CGO_ENABLED=0 go build -trimpath -ldflags="-s -w" -o /out/dploda ./cmd/dploda
-RUN go run ./tools/licenses /out/THIRD_PARTY_LICENSES.txt
+RUN go run -C tools ./licenses /out/THIRD_PARTY_LICENSES.txt
 # Empty folders with the right owner: a new volume takes both from the image.
 RUN mkdir -p /out/state /out/tmp && chmod 0700 /out/state && chmod 1777 /out/tmp
 

@@ -48,7 +48,7 @@ def third_party_licenses(built: str | None, scratch: Path) -> Path | None:
         return beside
     if not can_build():
         return None
-    subprocess.run(["go", "run", "./tools/licenses", scratch / LICENSES], cwd=CHECKOUT, env=os.environ | {"GOOS": "", "GOARCH": ""}, check=True)
+    subprocess.run(["go", "run", "-C", "tools", "./licenses", scratch / LICENSES], cwd=CHECKOUT, env=os.environ | {"GOOS": "", "GOARCH": ""}, check=True)
     return scratch / LICENSES
 
 

@@ -3,7 +3,7 @@
     python tools/bench_torch.py [--filter REGEXP] [--bfloat16] [--out FILE]   # from the repository's root
 
 needs Linux, Go, torch, diffusers, opacus, peft, onnx and onnxruntime. It builds dploda
-and runs `dploda bench step` and the same work in PyTorch (tools/torch_peer.py) in turn:
+and runs `dploda bench step` and the same work in PyTorch (cmd/gpucheck/torch_peer.py) in turn:
 DP fine-tuning, pre-training and sampling of U-Nets, on one thread and on --threads.
 PEFT's layers fine-tune and ONNX Runtime samples, too (tools/other_peers.py); ratios are
 to the fastest peer. First it checks that both sides compute as much, and picks PyTorch's
@@ -20,6 +20,7 @@ all pairs those count beside which others did least.
 import argparse
 import json
 import os
+import pathlib
 import platform
 import re
 import shlex
@@ -32,9 +33,12 @@ import warnings
 from collections import namedtuple
 from importlib.metadata import version
 
-import other_peers
 import torch
-import torch_peer as peer
+
+sys.path.append(str(pathlib.Path(__file__).parents[1] / "cmd" / "gpucheck"))  # which embeds torch_peer.py
+
+import other_peers  # noqa: E402
+import torch_peer as peer  # noqa: E402
 
 Settings = namedtuple("Settings", "rank copies evaluations")
 # As in internal/runner/bench.go. PyTorch's ways are compared on the first.

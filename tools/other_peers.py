@@ -1,4 +1,4 @@
-"""The peers of tools/bench_torch.py besides tools/torch_peer.py: PEFT's layers under Opacus, and
+"""The peers of tools/bench_torch.py besides cmd/gpucheck/torch_peer.py: PEFT's layers under Opacus, and
 ONNX Runtime. Each function returns a step."""
 
 import functools

@@ -3,7 +3,7 @@
     python tools/suite.py DATA --out suite [ROW...]
 
 DATA has a folder for each collection, with train/CLASS/* and test/CLASS/*; docs/results/README.md names them. Each row
-leaves a record, and perhaps a picture, in docs/results/suite. `go run ./tools/results` then makes the tables of these.
+leaves a record, and perhaps a picture, in docs/results/suite. `go run -C tools ./results` then makes the tables of these.
 The same command resumes. judge.py explains the figures, and says what it needs.
 """
 
@@ -178,7 +178,7 @@ def main(description: str, rows: list[str], measure: Measure, records: pathlib.P
             figures = measure(str(program), name, args.data.resolve(), folder)
             record.write_text(json.dumps({"build": build, **figures}, indent=1, ensure_ascii=False) + "\n")
     if set(args.rows) == set(rows):
-        subprocess.run(["go", "run", "./tools/results"], cwd=ROOT, check=True)
+        subprocess.run(["go", "run", "-C", "tools", "./results"], cwd=ROOT, check=True)
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"embed"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -12,7 +13,6 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/model/unet"
-	"github.com/dploda/dploda/tools"
 )
 
 // comparison is a work here and in PyTorch, measured in turn; the rates are medians.
@@ -121,7 +121,12 @@ func (c *comparison) fastest() string {
 	return name
 }
 
-// pytorch is a process of tools/torch_gpu.py.
+// torchScripts are PyTorch's side of the comparison: torch_gpu.py is started, the other imported.
+//
+//go:embed torch_gpu.py torch_peer.py
+var torchScripts embed.FS
+
+// pytorch is a process of torch_gpu.py.
 type pytorch struct {
 	version string
 	cmd     *exec.Cmd
@@ -149,7 +154,7 @@ func (s *testbed) startTorch() error {
 		return err
 	}
 	p := &pytorch{folder: folder, cmd: exec.Command(s.python, "torch_gpu.py")}
-	if err := os.CopyFS(folder, tools.Torch); err != nil {
+	if err := os.CopyFS(folder, torchScripts); err != nil {
 		return err
 	}
 	p.cmd.Dir, p.cmd.Stderr = folder, &p.said

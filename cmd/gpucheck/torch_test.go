@@ -50,7 +50,6 @@ assert done == ["compiled"], "the fastest way was compiled and is not"
 fastest("finetune", 2)
 assert "compiled" not in done, "fine-tuning is compiled because sampling was"
 `)
-	cmd.Dir = filepath.Join("..", "..", "tools")
 	cmd.Env = append(os.Environ(), "PYTHONDONTWRITEBYTECODE=1")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)

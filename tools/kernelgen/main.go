@@ -11,15 +11,17 @@ package main
 import (
 	"log"
 	"os"
+	"path/filepath"
 )
 
 func main() {
-	files, err := outputs(".")
+	dir := filepath.Join("..", "internal", "device", "cpu", "kernel") // from the module's folder
+	files, err := outputs(dir)
 	if err != nil {
 		log.Fatal(err)
 	}
 	for name, content := range files {
-		if err := os.WriteFile(name, content, 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, name), content, 0o644); err != nil {
 			log.Fatal(err)
 		}
 	}

@@ -1,7 +1,7 @@
 // Licenses writes the licences and notices of all code that dploda's programs contain, on any
 // platform. It fails if a module has none. Run it in the root of the repository:
 //
-//	go run ./tools/licenses THIRD_PARTY_LICENSES.txt
+//	go run -C tools ./licenses ../THIRD_PARTY_LICENSES.txt
 package main
 
 import (
@@ -73,6 +73,7 @@ func linkedModules() (map[string]module, error) {
 	for _, platform := range platforms {
 		system, architecture, _ := strings.Cut(platform, "/")
 		list := exec.Command("go", "list", "-deps", "-buildvcs=false", "-tags=cuda", "-f", format, "./cmd/dploda", "./cmd/gpucheck")
+		list.Dir = ".."
 		list.Env, list.Stderr = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+system, "GOARCH="+architecture), os.Stderr
 		out, err := list.Output()
 		if err != nil {

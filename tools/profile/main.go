@@ -2,7 +2,8 @@
 
 // Profile runs a config up to three times and prints how well it uses its processors:
 //
-//	go run ./tools/profile [-only kernels,cores,workers] [-keep FOLDER] CONFIG
+//	go build -C tools -o ../profile ./profile
+//	./profile [-only kernels,cores,workers] [-keep FOLDER] CONFIG
 //
 // Each run has a throw-away ledger, so give it images that are no secret. It needs taskset and, for
 // the ratio of wall times, two idle cores.

@@ -1,7 +1,7 @@
 // Command results writes the accuracies and curves of the README and the manual from the runs' reports.
 //
 //	cp RUN/share/report.json docs/results/claims/SET/NAME.json
-//	go run ./tools/results
+//	go run -C tools ./results
 //
 // A comment `<!-- suite FORM: ROW ROW … -->` is followed by a table of those records of tools/suite.py,
 // and `<!-- pairs: ROW ROW … -->` and `<!-- sites[ short]: ROW ROW … -->` by one of those of tools/pairs.py and tools/sites.py.
@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 )
 
 // outputs are the files that are written, from the repository's root, and what makes each.
@@ -34,9 +35,9 @@ var outputs = map[string]func(root fs.FS, name string) ([]byte, error){
 
 func main() {
 	for name, generate := range outputs {
-		content, err := generate(os.DirFS("."), name)
+		content, err := generate(os.DirFS(".."), name)
 		if err == nil {
-			err = os.WriteFile(name, content, 0o644)
+			err = os.WriteFile(filepath.Join("..", name), content, 0o644)
 		}
 		if err != nil {
 			fmt.Fprintln(os.Stderr, "results:", err)

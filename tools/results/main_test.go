@@ -16,7 +16,7 @@ func TestThePagesAgreeWithTheReports(t *testing.T) {
 	for name, generate := range outputs {
 		have, _ := fs.ReadFile(root, name)
 		if want, err := generate(root, name); err != nil || !bytes.Equal(have, want) {
-			t.Errorf("%s has other figures than its reports (%v): go run ./tools/results", name, err)
+			t.Errorf("%s has other figures than its reports (%v): go run -C tools ./results", name, err)
 		}
 	}
 }

@@ -17,7 +17,7 @@ func TestConstantsNameTheirSourcesAndThePageIsCurrent(t *testing.T) {
 		t.Errorf("%s: say where its fractions come from, in a sentence that begins with %q", place, marker)
 	}
 	if stored, err := os.ReadFile(filepath.Join(root, page)); err != nil || string(stored) != text {
-		t.Errorf("%s is not current: run 'go run ./tools/thresholds' (%v)", page, err)
+		t.Errorf("%s is not current: run 'go run -C tools ./thresholds' (%v)", page, err)
 	}
 }
 

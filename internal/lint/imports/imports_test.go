@@ -200,14 +200,10 @@ var layers = map[string][]string{
 	// What its owner knows of a data set's layout, the command line says in dataset's words.
 	"cmd/dploda": {"cmd/internal", "internal/cluster", "internal/chaos", "dataset", "RUN", "model/pretrained", "internal/audit", "LIBRARIES", "dp/account", "dp/ledger", "checkpoint", "internal/cluster/api", "internal/cluster/bases", "internal/cluster/jobs", "internal/cluster/peer"},
 	// gpucheck goes to machines without a network; its own test holds what it links.
-	"cmd/gpucheck":           {"internal/bench", "internal/device", "internal/numeric", "internal/nn/vit", "MODELS", "dataset", "dp/plan", "internal/task", "tools"},
+	"cmd/gpucheck":           {"internal/bench", "internal/device", "internal/numeric", "internal/nn/vit", "MODELS", "dataset", "dp/plan", "internal/task"},
 	"internal/lint/imports":  {},
 	"internal/lint/outlets":  {},
-	"tools":                  {},
 	"cmd/internal/reference": {"internal/config"},
-	"tools/profile":          {"RUN", "internal/config"},
-	"tools/results":          {"internal/display/charts"},
-	"tools/kernelgen":        {"internal/device/cpu/kernel/toomcook"},
 
 	"internal/network/faultproxy": {}, // breaks connections; not whose
 	"internal/network/freeport":   {},

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-//go:generate go run ../../../../tools/kernelgen
+//go:generate go run -C ../../../../tools ./kernelgen
 
 // portable is the slowest of the implementations this program holds; the
 // others and levelNames are a processor's.
