@@ -76,8 +76,8 @@ var allowedCalls = map[string]string{
 	`internal/pretraining: m.obs.Note("WARNING: at some noise this base denoises no better than a linear filter, and will draw poorly: raise train.images, or start from builtin:general")`: "of public images",
 	`internal/pretraining: m.obs.Note(fmt.Sprintf("step %d, denoising of %s against a linear filter: %s", step, m.what, strings.Join(leads, ", ")))`:                                        "of public images",
 	// The log.
-	`internal/runner: r.log.Info("the run keeps its device type", "kind", r.dev.Kind())`:                                    "a kind of device",
-	`internal/device/choice: obs.Note("this goes on on the processor, as " + kind + "; --device cuda takes it to the GPU")`: "a kind of device",
+	`internal/runner: r.log.Info("the run keeps its device type", "kind", r.dev.Kind())`:                                        "a kind of device",
+	`internal/device/choice: obs.Note("this goes on on the processor, as " + d.Kind() + "; --device cuda takes it to the GPU")`: "a kind of device",
 	`coordinator: s.Log.Warn(note)`: "names the kinds of devices that the run was and is computed on",
 	`internal/cluster: log.Warn("other workers take over the job", "computed on", p.now, "from now on", to)`:                                                                                              "kinds of devices",
 	`internal/cluster: f.node.log.Warn("the workers could not be told that others take over", "cause", err)`:                                                                                              "how workers are reached",
