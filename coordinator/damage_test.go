@@ -157,9 +157,15 @@ func TestKeyIsNeededUntilTheEnd(t *testing.T) {
 	x.refused("a short key", "is damaged")
 	os.WriteFile(path, make([]byte, 32), 0o600)
 	x.refused("a key of zeroes, by which everybody can tell the samples", "holds zeroes alone")
+	for _, at := range []int{0, 31, 63} {
+		key[at] ^= 1
+		os.WriteFile(path, key, 0o600)
+		x.refused("a flipped bit", "does not match its checksum")
+		key[at] ^= 1
+	}
 	os.Remove(path)
 	x.refused("no key", "is missing")
-	os.WriteFile(path, key, 0o600)
+	os.WriteFile(path, key[:32], 0o600) // as stored runs have it
 	x.mustRun()
 }
 

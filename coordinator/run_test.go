@@ -267,11 +267,11 @@ func TestNothingPrivateRests(t *testing.T) {
 		})
 	}
 	x.mustRun()
-	if len(key) != 32 || checked == 0 {
+	if len(key) != 64 || checked == 0 {
 		t.Error("nothing was checked")
 	}
 	defer kept.Close()
-	if left, err := io.ReadAll(kept); err != nil || !bytes.Equal(left, make([]byte, 32)) {
+	if left, err := io.ReadAll(kept); err != nil || !bytes.Equal(left, make([]byte, 64)) {
 		t.Errorf("the run's secret was removed and not overwritten (%v)", err)
 	}
 }

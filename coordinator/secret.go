@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"context"
+	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
@@ -11,6 +12,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/noise"
@@ -97,7 +99,10 @@ func writeKey(stateDir string, run ledger.RunID, key []byte) (*secrets, error) {
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err // what lies there was never planned with
 	}
-	if err := disk.Create(path, s.key[:], 0o600, "another process has made it"); err != nil {
+	sum := keyChecksum(s.key[:])
+	stored := slices.Concat(s.key[:], sum[:])
+	defer clear(stored)
+	if err := disk.Create(path, stored, 0o600, "another process has made it"); err != nil {
 		return nil, fmt.Errorf("the run's key %s cannot be written: %w", path, err)
 	}
 	return s, nil
@@ -127,14 +132,32 @@ func readKey(stateDir string, run ledger.RunID) (*secrets, error) {
 	return parseKey(b, path, run)
 }
 
+// keyChecksum follows a secret in its file, so that a damaged one is not used: it would give an open Plan a
+// second sample.
+func keyChecksum(key []byte) [sha256.Size]byte {
+	h := hmac.New(sha256.New, key)
+	h.Write([]byte("dploda run secret checksum"))
+	return [sha256.Size]byte(h.Sum(nil))
+}
+
+// parseKey reads a secret of 32 bytes and its checksum. A secret alone is read too: a cluster has its hash in the
+// raft log, and stored runs may have none.
 func parseKey(b []byte, path string, run ledger.RunID) (*secrets, error) {
-	if len(b) != 32 {
-		return nil, fmt.Errorf("the key of run %s is damaged (%s): it does not have 32 bytes", run, path)
+	damaged := func(how string) error {
+		return fmt.Errorf("the key of run %s is damaged (%s): %s; restore the file, or close the run with "+
+			"'dploda ledger close %[1]s'", run, path, how)
 	}
-	if [32]byte(b) == ([32]byte{}) { // everybody would know who is in each sample
-		return nil, fmt.Errorf("the key of run %s is damaged (%s): it holds zeroes alone, as after a power failure or once it was destroyed", run, path)
+	if len(b) != 32 && len(b) != 32+sha256.Size {
+		return nil, damaged("it has the wrong length")
 	}
-	return &secrets{key: [32]byte(b), run: run}, nil
+	key, sum := b[:32], b[32:]
+	if [32]byte(key) == ([32]byte{}) { // everybody would know who is in each sample
+		return nil, damaged("it holds zeroes alone, as after a power failure or once it was destroyed")
+	}
+	if want := keyChecksum(key); len(sum) > 0 && !hmac.Equal(sum, want[:]) {
+		return nil, damaged("it does not match its checksum")
+	}
+	return &secrets{key: [32]byte(key), run: run}, nil
 }
 
 // destroyKey overwrites and removes the secret of a run that is over. Whoever does
@@ -148,7 +171,7 @@ func destroyKey(stateDir string, run ledger.RunID) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(make([]byte, 32))
+	_, err = f.Write(make([]byte, 32+sha256.Size))
 	err = errors.Join(err, f.Sync(), f.Close())
 	if gone := os.Remove(path); !errors.Is(gone, fs.ErrNotExist) {
 		err = errors.Join(err, gone)

@@ -386,7 +386,7 @@ func TestRestore(t *testing.T) {
 		if err != nil || !l.Good() || l.LedgerProblem != "" || l.Checkpoints[len(l.Checkpoints)-1].Charges != x.charges || l.Checkpoints[len(l.Checkpoints)-1].Ledger != "names it" {
 			t.Errorf("%+v, %v", l, err)
 		}
-		if key, err := os.ReadFile(filepath.Join(dir, c.run.String()+".key")); err != nil || len(key) != 32 {
+		if key, err := os.ReadFile(filepath.Join(dir, c.run.String()+".key")); err != nil || len(key) != 64 {
 			t.Errorf("the secret: %d bytes, %v", len(key), err)
 		}
 		if left, _ := filepath.Glob(dir + ".*"); len(left) > 0 {
