@@ -6,6 +6,7 @@ import (
 	_ "embed"
 	"fmt"
 	"image"
+	"image/color"
 	"image/jpeg"
 	"testing"
 
@@ -96,4 +97,15 @@ func TestPixelsOfJPEGFilesStay(t *testing.T) {
 			t.Errorf("%s: the pixels' hash is %s, want %s", decoder, got, want)
 		}
 	}
+}
+
+// waves is an image for which an encoder chooses all filters.
+func waves(r image.Rectangle) image.Image {
+	m := image.NewRGBA(r)
+	for y := range r.Dy() {
+		for x := range r.Dx() {
+			m.Set(x, y, color.RGBA{uint8(x * y), uint8(5*x + (y/8)*31), uint8(7*y - (x/8)*13), 255})
+		}
+	}
+	return m
 }

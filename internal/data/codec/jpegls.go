@@ -315,3 +315,5 @@ func (d *lsDecoder) interruption(left, above int, alone bool, order int) int {
 	d.count(c)
 	return d.reconstruct(prediction, sign*e)
 }
+
+func magnitude(x int) int { return max(x, -x) }
