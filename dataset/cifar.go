@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/data/spool"
+	"github.com/dploda/dploda/internal/format/plaintext"
 )
 
 // CIFAR's images (Krizhevsky, "Learning Multiple Layers of Features from Tiny
@@ -83,7 +84,10 @@ func (p arrayFolder) readNames(file string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	text := strings.TrimPrefix(strings.ReplaceAll(string(content), "\r\n", "\n"), "\ufeff")
+	if content, err = plaintext.Decode(content); err != nil {
+		return nil, fmt.Errorf("%s %w", p.At(file), err)
+	}
+	text := strings.ReplaceAll(string(content), "\r\n", "\n")
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	if len(lines) > maxClasses || len(content) > most {
 		return nil, fmt.Errorf("%s names more than %d classes", p.At(file), maxClasses)

@@ -118,7 +118,7 @@ func TestEnvironmentIsAboveTheFile(t *testing.T) {
 		t.Errorf("prototypes %+v", spec.Prototypes)
 	}
 	for value, want := range map[string]string{
-		"ten": `the environment's DPLODA_PRIVACY_EPSILON: privacy.epsilon must be a number, not "ten"`,
+		"ten": `the environment's DPLODA_PRIVACY_EPSILON: privacy.epsilon must be a number, not "ten": write it like 0.5 or 1e-5`,
 		"0":   `the environment's DPLODA_PRIVACY_EPSILON: privacy.epsilon must be more than 0 and at most 1000, not 0`,
 	} {
 		_, err := ParseRun("config.yaml", []byte(least), environment(map[string]string{"DPLODA_PRIVACY_EPSILON": value}))

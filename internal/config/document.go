@@ -147,7 +147,7 @@ func (d *document) walk(path string, node ast.Node, t reflect.Type) error {
 	case *ast.NullNode:
 		return d.fail(node.GetToken(), "%s must be a section of keys, not empty: its keys stand below it, indented", path)
 	default:
-		return d.fail(node.GetToken(), "%s must be a section of keys, not %s%s", orFile(path), quote(node), because(pairSlips, node.GetToken().Value))
+		return d.fail(node.GetToken(), "%s must be a section of keys, not %s: %s", orFile(path), quote(node), syntax)
 	}
 	known := map[string]reflect.Type{}
 	for f := range fields(t) {
@@ -236,7 +236,7 @@ func (d *document) value(key string, node ast.Node, t reflect.Type) (ast.Node, e
 		fits = t.Kind() == reflect.String || t.Kind() == reflect.Float64 && exponent.MatchString(at.Origin)
 	}
 	if !fits {
-		return nil, d.fail(start(node), "%s must be %s, not %s%s", key, describe(t), quote(node), because(slipsOf(t), at.Value))
+		return nil, d.fail(start(node), "%s must be %s, not %s%s", key, describe(t), quote(node), example(t))
 	}
 	return node, nil
 }
@@ -288,9 +288,6 @@ func unknownKey(path, key string, t reflect.Type) string {
 	if path != "" {
 		where = " in " + path
 	}
-	if problem := told(keySlips, key); problem != "" {
-		return fmt.Sprintf("unknown key %q%s: %s", key, where, problem)
-	}
 	if near := nearest(key, names); near != "" {
 		return fmt.Sprintf("unknown key %q%s; did you mean %q?", key, where, near)
 	}
@@ -315,38 +312,27 @@ func (d *document) decode(dst any) error {
 func (d *document) translate(err error) error {
 	var positioned yaml.Error
 	if errors.As(err, &positioned) && positioned.GetToken() != nil {
-		return d.fail(positioned.GetToken(), "%s", d.plainly(positioned))
+		return d.fail(positioned.GetToken(), "%s: %s", positioned.GetMessage(), syntax)
 	}
 	return fmt.Errorf("%s: %w", d.name, err)
 }
 
-// plainly is the library's message, but for what everybody meets and its words do not name.
-func (d *document) plainly(err yaml.Error) string {
-	message, at := err.GetMessage(), err.GetToken().Position
-	if at.Line < 1 || at.Line > len(d.lines) {
-		return message
-	}
-	line := d.lines[at.Line-1]
-	first := at.Column <= utf8.RuneCountInString(indentation(line))+1 // the place is the line's beginning
-	says := func(beginning string) bool { return strings.HasPrefix(message, beginning) }
-	switch {
-	case says("found unknown escape character"):
-		return backslash(`\` + strings.Trim(strings.TrimPrefix(message, "found unknown escape character "), "'"))
-	case says("could not find end character"):
-		return "the text that begins here has no quotation mark at its end" + because(quoteSlips, line)
-	case first && told(lineSlips, line) != "":
-		return told(lineSlips, line)
-	case first && says("value is not allowed in this context"):
-		return "the line is indented otherwise than the others of its section"
-	case says("mapping value is not allowed") && at.Line < len(d.lines) && len(indentation(d.lines[at.Line])) > len(indentation(line)):
-		return "the next line is indented further than this one, which has a value and is no section"
-	case says("mapping value is not allowed"), says("value is not allowed in this context"), strings.HasSuffix(message, "is a reserved character"):
-		return "YAML cannot read this as text: put the whole value between single or double quotation marks, whichever it does not hold"
-	}
-	return message
-}
+// syntax follows the parser's errors, which name no remedy.
+const syntax = "write each key as `key: value`, with a space behind the colon; indent a section's lines alike, " +
+	"with plain spaces; put a text with signs or backslashes between single quotation marks"
 
-func indentation(line string) string { return line[:len(line)-len(strings.TrimLeft(line, " \t"))] }
+// example shows how a value of a type is written, as the end of a sentence.
+func example(t reflect.Type) string {
+	switch {
+	case t.Kind() == reflect.Float64:
+		return ": write it like 0.5 or 1e-5"
+	case t.Kind() == reflect.Int || t.Kind() == reflect.Uint64:
+		return ": write digits alone, with no zero in front"
+	case t.Kind() == reflect.Slice && t != sizeType:
+		return ": write it like [a, b]"
+	}
+	return ""
+}
 
 // locate adds to a ValueError where its key's value comes from.
 func (d *document) locate(err error, overrides []Override) error {

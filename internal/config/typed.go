@@ -5,22 +5,19 @@ import (
 	"reflect"
 	"regexp"
 	"strings"
-	"unicode/utf8"
 
+	"github.com/dploda/dploda/internal/format/plaintext"
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 )
 
 // plainText is what a file says, whichever way an editor has stored it: UTF-8, or UTF-16
 // behind its mark; lines that end as on Windows or old Macs; tabs left on empty lines.
 func plainText(name string, content []byte) (string, error) {
-	text, _, err := transform.Bytes(unicode.BOMOverride(encoding.Nop.NewDecoder()), content)
+	text, err := plaintext.Decode(content)
 	switch {
-	case err != nil || !utf8.Valid(text):
+	case err != nil:
 		return "", fmt.Errorf("%s is not a config file in UTF-8 text: if it is a config, save it with the encoding UTF-8", name)
 	case strings.HasPrefix(string(text), `{\rtf`):
 		return "", fmt.Errorf("%s is formatted text (RTF): save the config as plain text", name)

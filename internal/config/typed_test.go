@@ -94,8 +94,8 @@ func TestEnvironmentIsReadAsAFile(t *testing.T) {
 	}
 	for variable, c := range map[string]struct{ value, want string }{
 		"DPLODA_DATA_NOMINAL_SIZE": {"0400", "data.nominal_size: YAML reads 0400 as the octal number 256; write 400, or 256 if you mean that"},
-		"DPLODA_PRIVACY_EPSILON":   {"2,5", `privacy.epsilon must be a number, not "2,5": ` + points},
-		"DPLODA_FINETUNE_STEPS":    {"1.5", `finetune.steps must be a whole number, not "1.5"`},
+		"DPLODA_PRIVACY_EPSILON":   {"2,5", `privacy.epsilon must be a number, not "2,5": write it like 0.5 or 1e-5`},
+		"DPLODA_FINETUNE_STEPS":    {"1.5", `finetune.steps must be a whole number, not "1.5": write digits alone, with no zero in front`},
 		"DPLODA_WORKERS_COUNT":     {"[", `workers.count must be a whole number, not "["`},
 	} {
 		_, err := ParseRun("config.yaml", []byte(typed), environment(map[string]string{variable: c.value}))

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/dploda/dploda/internal/data/table"
 )
@@ -53,12 +52,9 @@ func (r *Reader) readCOCO(c *collection, file string) error {
 	if err := table.CheckJSON(text); err != nil {
 		return fmt.Errorf("cannot be read: %w", err)
 	}
-	images, objects, categories, recoded := map[string]*record{}, map[string]*record{}, map[string]string{}, !utf8.Valid(text)
+	images, objects, categories := map[string]*record{}, map[string]*record{}, map[string]string{}
 	id := func(s scalar) string { return table.ClassName(string(s)) } // pandas writes 1.0
 	err = eachEntry(text, func(list string, e cocoEntry) error {
-		if recoded && strings.ContainsRune(string(e.Name+e.FileName+e.ID+e.ImageID+e.CategoryID), utf8.RuneError) {
-			return errNotUTF8
-		}
 		switch key := id(e.ID); list {
 		case "categories":
 			if other, taken := categories[key]; taken && other != tidy(string(e.Name)) {
@@ -149,7 +145,6 @@ func eachEntry(text []byte, visit func(list string, e cocoEntry) error) error {
 
 var (
 	errCOCO     = errors.New("is no JSON in the form of COCO, with the lists images, annotations and categories: export it again")
-	errNotUTF8  = errors.New("has a name that is not in UTF-8: save the file with that encoding")
 	errRuns     = errors.New("has a run-length encoding that does not fill its size: export it again")
 	errRunsSize = errors.New("has a run-length encoding of another size than its image: export it again")
 )

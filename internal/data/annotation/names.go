@@ -11,13 +11,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/goccy/go-yaml"
 
 	"github.com/dploda/dploda/internal/data/archive"
 	"github.com/dploda/dploda/internal/data/readers"
 	"github.com/dploda/dploda/internal/data/table"
+	"github.com/dploda/dploda/internal/format/plaintext"
 	"github.com/dploda/dploda/internal/regions"
 )
 
@@ -74,21 +74,19 @@ func (r *Reader) Names(files []string) (n Names, _ error) {
 	files = slices.SortedStableFunc(slices.Values(files), order)
 	for _, file := range files[:min(len(files), mostTried)] {
 		text, err := r.text(file)
-		if err != nil || len(text) > mostBytes {
+		notUTF8 := errors.Is(err, plaintext.ErrEncoding) // which matters only if the file holds names
+		if err != nil && !notUTF8 || len(text) > mostBytes {
 			continue
 		}
-		if err := checkSyntax(file, text); err != nil && n.File == "" && rankOfNames(file) == 0 {
-			return n, fmt.Errorf("%s cannot be read: %w", file, err)
+		if syntax := checkSyntax(file, text); syntax != nil && n.File == "" && rankOfNames(file) == 0 {
+			return n, fmt.Errorf("%s %w", file, cmp.Or(err, fmt.Errorf("cannot be read: %w", syntax)))
 		}
 		switch values := r.spec.parseNames(strings.ToLower(path.Base(file)), []byte(text)); {
 		case len(values) == 0 || maps.Equal(values, n.Values):
+		case n.File == "" && notUTF8:
+			return Names{}, fmt.Errorf("%s %w", file, err)
 		case n.File == "":
 			n = Names{File: file, Values: values, Keypoints: keypointShape.MatchString(text)}
-			for _, name := range values {
-				if !utf8.ValidString(text) && (!utf8.ValidString(name) || strings.ContainsRune(name, utf8.RuneError)) {
-					return Names{}, fmt.Errorf("%s %w", file, errNotUTF8)
-				}
-			}
 		case order(file, n.File) == 0:
 			n.Rivals = append(n.Rivals, file)
 		default:

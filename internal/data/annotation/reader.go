@@ -3,7 +3,6 @@ package annotation
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"path"
 	"regexp"
@@ -11,14 +10,14 @@ import (
 	"strings"
 	"sync"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/dploda/dploda/internal/data/archive"
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/table"
+	"github.com/dploda/dploda/internal/format/plaintext"
 )
 
 // Limits of what is read for one image, beside regions.MaxObjects.
@@ -220,23 +219,21 @@ func (r *Reader) open(file string) (fs.File, error) {
 	return f, nil
 }
 
-// content decodes what Windows saves with a byte order mark.
-func (r *Reader) content(file string, most int) ([]byte, error) {
+// content returns a file's text. With plaintext.ErrEncoding it returns the bytes undecoded.
+func (r *Reader) content(file string, limit int64) ([]byte, error) {
 	f, err := r.open(file)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	content, err := io.ReadAll(io.LimitReader(f, int64(most)+1))
+	content, err := table.ReadAtMost(f, limit)
 	switch {
+	case errors.Is(err, table.ErrOverLimit):
+		return nil, fmt.Errorf("has more than %d MiB: simplify its outlines", limit>>20)
 	case err != nil:
 		return nil, fmt.Errorf("cannot be read: %w", err)
-	case len(content) > most:
-		return nil, fmt.Errorf("has more than %d MiB: simplify its outlines", most>>20)
-	case len(content) > 0 && content[0] >= 0xef:
-		content, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), content)
 	}
-	return content, err
+	return plaintext.Decode(content)
 }
 
 var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")

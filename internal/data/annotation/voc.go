@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"regexp"
 	"strings"
-	"unicode/utf8"
 
-	"golang.org/x/text/encoding/charmap"
+	"github.com/dploda/dploda/internal/format/plaintext"
 	"golang.org/x/text/encoding/htmlindex"
+	"golang.org/x/text/encoding/unicode"
 )
 
 type vocObject struct {
@@ -34,30 +33,12 @@ type vocObject struct {
 	} `xml:"robndbox"` // roLabelImg's
 }
 
-var (
-	declaredEncoding = regexp.MustCompile(`^\s*<\?xml[^>]*encoding\s*=\s*["']([^"']+)`)
-	// Western words have no three such letters in a row. Those of other scripts come out so.
-	misdecoded = regexp.MustCompile(`[^\x00-\x7f]{3}|^[^a-zA-Z]*[^\x00-\x7f][^a-zA-Z]*$`)
-)
-
 // readVOC reads Pascal VOC's XML, whose coordinates count pixels from 1 and include both ends.
 func (r *Reader) readVOC(m *Marks, _, name string) error {
 	text, err := r.text(name)
-	if err != nil {
+	notUTF8 := errors.Is(err, plaintext.ErrEncoding) // its declaration may name another encoding
+	if err != nil && !notUTF8 {
 		return err
-	}
-	guessed := false
-	if !utf8.ValidString(text) {
-		decoder := charmap.Windows1252.NewDecoder()
-		if found := declaredEncoding.FindStringSubmatch(text); true {
-			guessed = true
-			if found != nil && !strings.HasPrefix(strings.ToLower(found[1]), "utf") {
-				if e, err := htmlindex.Get(found[1]); err == nil {
-					decoder, guessed = e.NewDecoder(), false
-				}
-			}
-		}
-		text, _ = decoder.String(text) // it takes any bytes
 	}
 	var file struct {
 		XMLName xml.Name    `xml:"annotation"`
@@ -67,16 +48,27 @@ func (r *Reader) readVOC(m *Marks, _, name string) error {
 	}
 	d := xml.NewDecoder(strings.NewReader(text))
 	d.Strict = false // tools leave & in paths as it is
-	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
-	if err := d.Decode(&file); err != nil {
+	d.CharsetReader = func(declared string, r io.Reader) (io.Reader, error) {
+		if !notUTF8 { // editors convert a file and leave its declaration
+			return r, nil
+		}
+		e, err := htmlindex.Get(declared)
+		if err != nil {
+			return nil, err
+		}
+		notUTF8 = e == unicode.UTF8
+		return e.NewDecoder().Reader(r), nil
+	}
+	err = d.Decode(&file)
+	if notUTF8 {
+		return plaintext.ErrEncoding
+	}
+	if err != nil {
 		line, _ := d.InputPos()
 		return fmt.Errorf("is no XML in the form of Pascal VOC from line %d on: export it again", line)
 	}
 	err = m.state(file.Height.number(), file.Width.number())
 	for _, o := range file.Objects {
-		if guessed && misdecoded.MatchString(o.Name) {
-			return errNotUTF8
-		}
 		if err == nil {
 			err = m.addVOC(o)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/table"
+	"github.com/dploda/dploda/internal/format/plaintext"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 
@@ -97,7 +98,8 @@ func ReadManifest(file string, part Part) ([]Entry, error) {
 
 // parseManifest is strict: nothing about the format is inferred from the rows.
 func parseManifest(content []byte, part Part) (all []Entry, _ error) {
-	r := csv.NewReader(bytes.NewReader(bytes.TrimPrefix(content, []byte("\xef\xbb\xbf"))))
+	text, _ := plaintext.Decode(content) // the names of files may be any bytes
+	r := csv.NewReader(bytes.NewReader(text))
 	if header, err := r.Read(); err != nil || !slices.Equal(header[:min(len(header), len(manifestColumns))], manifestColumns) {
 		return nil, fmt.Errorf("its first line is not %s", strings.Join(manifestColumns, ","))
 	}

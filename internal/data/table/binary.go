@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"io"
 	"math"
 	"regexp"
 	"slices"
@@ -97,23 +98,19 @@ func parseParquet(content []byte, _ Format) (*Table, error) {
 		return nil, &Error{0, noReader}
 	}
 	file, err := readers.Parquet(bytes.NewReader(content), int64(len(content)), MaxBytes, false)
-	if err != nil {
-		return nil, &Error{0, NotParquet}
+	var text []byte
+	if err == nil {
+		defer file.Close()
+		text, err = expand(func(w io.Writer) error {
+			lines := json.NewEncoder(w)
+			return file.Facts(func(_ int64, facts map[string]any) error { return lines.Encode(facts) })
+		})
 	}
-	defer file.Close()
-	var text bytes.Buffer
-	lines := json.NewEncoder(&text)
-	err = file.Facts(func(_ int64, facts map[string]any) error {
-		if text.Len() > MaxBytes {
-			return readers.ErrTooLarge
-		}
-		return lines.Encode(facts)
-	})
 	switch {
-	case errors.Is(err, readers.ErrTooLarge):
+	case errors.Is(err, readers.ErrTooLarge), errors.Is(err, ErrOverLimit):
 		return nil, &Error{0, TooLong}
 	case err != nil:
 		return nil, &Error{0, NotParquet}
 	}
-	return fromObjects(jsonLines(text.Bytes()))
+	return fromObjects(jsonLines(text))
 }

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"compress/bzip2"
 	"compress/gzip"
+	"errors"
 	"io"
 	"path"
 	"regexp"
@@ -28,33 +29,40 @@ func Unpacked(name string) string { return packedEnding.ReplaceAllString(name, "
 
 // unpack returns any other content as it is. A workbook is a zip file too, so that the name must tell these apart.
 func unpack(content []byte, name string) ([]byte, error) {
-	var r io.Reader
-	var err error
-	switch packed := bytes.NewReader(content); {
+	var open func() (io.Reader, error)
+	switch {
 	case bytes.HasPrefix(content, []byte("\x1f\x8b")):
-		r, err = gzip.NewReader(packed)
+		open = func() (io.Reader, error) { return gzip.NewReader(bytes.NewReader(content)) }
 	case bzip2Magic.Match(content[:min(len(content), 10)]):
-		r = bzip2.NewReader(packed)
+		open = func() (io.Reader, error) { return bzip2.NewReader(bytes.NewReader(content)), nil }
+	case bytes.HasPrefix(content, []byte("PK")) && unzipsOverLimit(content):
+		return nil, ErrOverLimit
 	case strings.EqualFold(path.Ext(name), ".zip"):
-		var z *zip.Reader
-		if z, err = zip.NewReader(packed, packed.Size()); err != nil {
-			break
+		z, err := zip.NewReader(bytes.NewReader(content), int64(len(content)))
+		if err != nil {
+			return nil, &Error{0, badlyPacked}
 		}
-		files := slices.DeleteFunc(slices.Clone(z.File), func(f *zip.File) bool { return f.Mode().IsDir() || strings.HasPrefix(f.Name, "__MACOSX/") })
+		files := slices.DeleteFunc(slices.Clone(z.File), func(f *zip.File) bool {
+			return f.Mode().IsDir() || strings.HasPrefix(f.Name, "__MACOSX/")
+		})
 		if len(files) != 1 {
 			return nil, &Error{0, notAlone}
 		}
-		r, err = files[0].Open()
+		open = func() (io.Reader, error) { return files[0].Open() }
 	case bytes.HasPrefix(content, []byte("\xfd7zXZ")), bytes.HasPrefix(content, []byte("\x28\xb5\x2f\xfd")):
 		return nil, &Error{0, otherPacker}
 	default:
 		return content, nil
 	}
-	if err == nil {
-		content, err = io.ReadAll(io.LimitReader(r, MaxBytes+1))
-	}
-	if err != nil {
+	unpacked, err := expand(func(w io.Writer) error {
+		r, err := open()
+		if err == nil {
+			_, err = io.Copy(w, r)
+		}
+		return err
+	})
+	if err != nil && !errors.Is(err, ErrOverLimit) {
 		return nil, &Error{0, badlyPacked}
 	}
-	return content, nil
+	return unpacked, err
 }

@@ -12,14 +12,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/unicode"
+	"github.com/dploda/dploda/internal/format/plaintext"
 )
 
 // Table is a sheet of an Excel workbook, Parquet, JSON, JSON Lines, or text with commas,
-// semicolons, tabs or bars between its columns, in UTF-8 or UTF-16.
+// semicolons, tabs or bars between its columns, in UTF-8 or marked UTF-16.
 type Table struct {
 	Columns   []string // their names, without spaces around them
 	Rows      iter.Seq2[Row, error]
@@ -96,25 +94,25 @@ const (
 
 // Read reads a whole file, whose rows are then parsed one by one.
 func Read(file io.Reader, f Format) (*Table, error) {
-	content, err := io.ReadAll(io.LimitReader(file, MaxBytes+1))
+	content, err := ReadAtMost(file, MaxBytes)
 	if err == nil {
 		content, err = unpack(content, f.Name)
 		f.Name = Unpacked(f.Name)
 	}
 	switch {
+	case errors.Is(err, ErrOverLimit):
+		return nil, &Error{0, TooLong}
 	case err != nil:
 		return nil, err
-	case len(content) > MaxBytes:
-		return nil, &Error{0, TooLong}
 	case bytes.HasPrefix(content, []byte("\xd0\xcf\x11\xe0")):
 		return nil, &Error{0, OldExcel}
 	}
 	if r := readerOf(binaryReaders, content, f); r != nil {
 		return r.parse(content, f)
 	}
-	text, err := utf8Text(content)
+	text, err := plaintext.Decode(content)
 	if err != nil {
-		return nil, err
+		return nil, &Error{0, NotText}
 	}
 	if len(bytes.TrimSpace(text)) == 0 {
 		return nil, &Error{0, Empty}
@@ -158,29 +156,6 @@ func Formats() (names []string) {
 		names = append(names, r.name)
 	}
 	return names
-}
-
-// utf8Text takes the mark before a text away and knows UTF-16, too, which spreadsheets
-// call Unicode text: one half of its first letter is 0.
-func utf8Text(content []byte) ([]byte, error) {
-	var wide *encoding.Decoder
-	switch {
-	case bytes.HasPrefix(content, []byte("\xff\xfe")), len(content) > 1 && content[1] == 0:
-		wide = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder()
-	case bytes.HasPrefix(content, []byte("\xfe\xff")), len(content) > 1 && content[0] == 0:
-		wide = unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewDecoder()
-	}
-	if wide != nil {
-		var err error
-		if content, err = wide.Bytes(content); err != nil {
-			return nil, &Error{0, NotText}
-		}
-	}
-	content = bytes.TrimPrefix(content, []byte("\xef\xbb\xbf"))
-	if !utf8.Valid(content) || bytes.IndexByte(content, 0) >= 0 {
-		return nil, &Error{0, NotText}
-	}
-	return content, nil
 }
 
 // titleRows is how many rows with a single value, such as a title, may stand above the names

@@ -40,19 +40,18 @@ func TestTablesAsPeopleSaveThem(t *testing.T) {
 	want := [][]string{{"image", "label", "age"}, {"1.png", "Müller", "7"}, {"2.png", "a, b", ""}}
 	semicolons := strings.NewReplacer(",", ";", "\"a, b\"", "a, b").Replace(plain)
 	for name, content := range map[string][]byte{
-		"plain":               []byte(plain),
-		"a mark before it":    []byte("\ufeff" + plain),
-		"lines of Windows":    []byte(strings.ReplaceAll(plain, "\n", "\r\n")),
-		"lines of old Macs":   []byte(strings.ReplaceAll(plain, "\n", "\r")),
-		"semicolons":          []byte(semicolons),
-		"sep=":                []byte("sep=;\r\n" + semicolons),
-		"tabs":                []byte("image\tlabel\tage\n1.png\tMüller\t7\n2.png\ta, b\t\n"),
-		"UTF-16":              testfiles.UTF16(t, unicode.LittleEndian, unicode.UseBOM, plain),
-		"UTF-16, big":         testfiles.UTF16(t, unicode.BigEndian, unicode.UseBOM, plain),
-		"UTF-16 without mark": testfiles.UTF16(t, unicode.LittleEndian, unicode.IgnoreBOM, plain),
-		"cleared rows":        []byte("image,label,age,,\n1.png,Müller,7,,\n,,,,\n2.png,\"a, b\"\n,,,,\n\n"),
-		"a title above it":    []byte("Export of today\n\n" + semicolons),
-		"Excel":               workbook.Of(t, [][]any{{"image", "label", "age"}, {"1.png", "Müller", 7}, {}, {"2.png", "a, b"}}),
+		"plain":             []byte(plain),
+		"a mark before it":  []byte("\ufeff" + plain),
+		"lines of Windows":  []byte(strings.ReplaceAll(plain, "\n", "\r\n")),
+		"lines of old Macs": []byte(strings.ReplaceAll(plain, "\n", "\r")),
+		"semicolons":        []byte(semicolons),
+		"sep=":              []byte("sep=;\r\n" + semicolons),
+		"tabs":              []byte("image\tlabel\tage\n1.png\tMüller\t7\n2.png\ta, b\t\n"),
+		"UTF-16":            testfiles.UTF16(t, unicode.LittleEndian, unicode.UseBOM, plain),
+		"UTF-16, big":       testfiles.UTF16(t, unicode.BigEndian, unicode.UseBOM, plain),
+		"cleared rows":      []byte("image,label,age,,\n1.png,Müller,7,,\n,,,,\n2.png,\"a, b\"\n,,,,\n\n"),
+		"a title above it":  []byte("Export of today\n\n" + semicolons),
+		"Excel":             workbook.Of(t, [][]any{{"image", "label", "age"}, {"1.png", "Müller", 7}, {}, {"2.png", "a, b"}}),
 	} {
 		got, err := cellsOf(content)
 		if diff := cmp.Diff(want, got); err != nil || diff != "" {
@@ -91,6 +90,7 @@ func TestTablesThatAreNone(t *testing.T) {
 		"":                              {0, Empty},
 		" \n\n":                         {0, Empty},
 		",,\n,,\n":                      {0, Empty},
+		"a\x00,\x00b\x00\n\x00":         {0, NotText},
 		"image,label\n1,M\xfcller\n":    {0, NotText},
 		"\xd0\xcf\x11\xe0\xa1":          {0, OldExcel},
 		"PK\x03\x04 and more":           {0, NotExcel},

@@ -48,20 +48,21 @@ var layers = map[string][]string{
 	"internal/process/clock":     {},
 	"internal/format/jsonfile":   {"internal/storage/disk"},
 	"internal/wire":              {},
+	"internal/format/plaintext":  {},
 	"internal/format/floatbits":  {},
 	"internal/process/buildinfo": {},
 	"internal/storage/rundir":    {"internal/display/owner", "internal/storage/disk"},
 	"internal/process/logs":      {},
 	"internal/format/tfevents":   {}, // points and pictures; not of what
 	"internal/process/safeguard": {},
-	"internal/storage/disk":      {},                                                                                                                                                                       // whole and durable files; not what is in them
-	"internal/display/terminal":  {},                                                                                                                                                                       // text for people; not of what
-	"internal/network/certs":     {"internal/storage/disk", "internal/wire"},                                                                                                                               // who a node is; not what it does
-	"checkpoint":                 {"internal/storage/disk"},                                                                                                                                                // named sections and blobs; neither training nor ranks
-	"dataset":                    {"internal/data", "internal/attributes", "internal/regions", "internal/format/arrays", "internal/storage/disk", "internal/numeric/tensors", "internal/display/terminal"}, // never which example is sampled
-	"internal/data":              {"internal/attributes", "internal/regions", "internal/format/arrays", "internal/storage/disk", "internal/display/terminal"},
+	"internal/storage/disk":      {},                                                                                                                                                                                                    // whole and durable files; not what is in them
+	"internal/display/terminal":  {},                                                                                                                                                                                                    // text for people; not of what
+	"internal/network/certs":     {"internal/storage/disk", "internal/wire"},                                                                                                                                                            // who a node is; not what it does
+	"checkpoint":                 {"internal/storage/disk"},                                                                                                                                                                             // named sections and blobs; neither training nor ranks
+	"dataset":                    {"internal/format/plaintext", "internal/data", "internal/attributes", "internal/regions", "internal/format/arrays", "internal/storage/disk", "internal/numeric/tensors", "internal/display/terminal"}, // never which example is sampled
+	"internal/data":              {"internal/format/plaintext", "internal/attributes", "internal/regions", "internal/format/arrays", "internal/storage/disk", "internal/display/terminal"},
 	"internal/network/hub":       {"internal/safetensors", "internal/process/buildinfo", "internal/storage/disk"},
-	"internal/config":            {"internal/attributes", "internal/regions"},
+	"internal/config":            {"internal/format/plaintext", "internal/attributes", "internal/regions"},
 	"internal/attributes":        {},
 	"internal/regions":           {},
 	"internal/network/admin":     {"internal/process/safeguard"}, // numbers, sentences and stacks; not of what
