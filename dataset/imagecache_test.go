@@ -318,7 +318,7 @@ func TestPixelsAreThoseOfThisVersion(t *testing.T) {
 		}
 	}
 	goldenFiles(t, func(_ string, how Transform, _ int, _ codec.Image, file []byte) { add(file, how) })
-	colours, err := os.ReadFile("internal/codec/testdata/colours.jpg")
+	colours, err := os.ReadFile("../internal/data/codec/testdata/colours.jpg")
 	if err != nil {
 		t.Fatal(err)
 	}
