@@ -12,7 +12,7 @@
 //
 //   - AddGradients, for DP-SGD, whose gradients stay on a device;
 //   - AddVectors, for the mixture, the guide, labels and regions;
-//   - AddMeans, for the score and the superseded methods.
+//   - AddMeans, for the score and the mixture for latents.
 //
 // A method may weigh or shorten a unit's values before, to make good use of Delta. No guarantee rests on that.
 package clip

@@ -36,15 +36,15 @@ func eachPath(t *testing.T, test func(*testing.T, path)) {
 		{"AddGradients", true, true, onDevice(t)},
 		{"AddMeans", false, true, func(g []float32, copies int, _ float64, m plan.Mechanism) []int32 {
 			sum := make([]int32, m.Dim)
-			must(t, AddMeans(sum, []uint32{0}, m, func(_ uint32, dst []float32, touch func(from, to int)) (int, error) {
-				return copies, inTwoBlocks(dst, g, touch)
+			must(t, AddMeans(sum, []uint32{0}, m, func(_ uint32, dst *Vector) (int, error) {
+				return copies, inTwoBlocks(dst, g)
 			}))
 			return sum
 		}},
 		{"AddVectors", false, false, func(g []float32, _ int, _ float64, m plan.Mechanism) []int32 {
 			sum := make([]int32, m.Dim)
-			must(t, AddVectors(sum, []uint32{0}, m, func(_ uint32, dst []float32, touch func(from, to int)) error {
-				return inTwoBlocks(dst, g, touch)
+			must(t, AddVectors(sum, []uint32{0}, m, func(_ uint32, dst *Vector) error {
+				return inTwoBlocks(dst, g)
 			}))
 			return sum
 		}},
@@ -53,12 +53,12 @@ func eachPath(t *testing.T, test func(*testing.T, path)) {
 	}
 }
 
-// inTwoBlocks touches them out of order, and one of them twice.
-func inTwoBlocks(dst, g []float32, touch func(from, to int)) error {
-	n := copy(dst, g)
-	touch(n/3, n)
-	touch(0, n/3)
-	touch(n/3, n)
+// inTwoBlocks writes them out of order, and asks for one of them twice.
+func inTwoBlocks(dst *Vector, g []float32) error {
+	n := len(g)
+	copy(dst.Block(n/3, n), g[n/3:])
+	copy(dst.Block(0, n/3), g)
+	dst.Block(n/3, n)
 	return nil
 }
 
@@ -130,27 +130,25 @@ func TestBlocksKeepUnitsApart(t *testing.T) {
 	m := mechanism(t, 90, 1)
 	for _, odd := range []float64{0.3, 1e9, math.Inf(1), math.NaN()} {
 		for _, end := range []string{"done", "error", "panic"} {
-			write := func(unit uint32, dst []float32, touch func(from, to int)) error {
+			write := func(unit uint32, dst *Vector) error {
 				from, to := 18*int(unit), 18*int(unit+1)
 				for i := from; i < to; i++ {
-					dst[i] = float32(math.Sin(float64(i)))
+					dst.Block(from, to)[i-from] = float32(math.Sin(float64(i)))
 				}
 				switch {
 				case unit == 0:
-					dst[80] = float32(odd)
-					touch(72, 90)
+					dst.Block(72, 90)[8] = float32(odd)
 				case unit == 3 && end == "error":
 					return errors.New(end)
 				case unit == 3 && end == "panic":
 					panic(end)
 				}
-				touch(from, to)
 				return nil
 			}
 			for name, add := range map[string]func(*blocks, []int32, []uint32) error{
 				"means": func(b *blocks, sum []int32, units []uint32) error {
-					return b.addMeans(sum, units, func(unit uint32, dst []float32, touch func(from, to int)) (int, error) {
-						return 2, write(unit, dst, touch)
+					return b.addMeans(sum, units, func(unit uint32, dst *Vector) (int, error) {
+						return 2, write(unit, dst)
 					})
 				},
 				"vectors": func(b *blocks, sum []int32, units []uint32) error { return b.addVectors(sum, units, write) },
@@ -170,10 +168,38 @@ func TestBlocksKeepUnitsApart(t *testing.T) {
 				if (err == nil) != (end == "done") || isZero(want) || !slices.Equal(got[:54], want[:54]) || !slices.Equal(got[72:], want[72:]) {
 					t.Errorf("%s with %v, %s: the sum is %v (%v), want %v", name, odd, end, got, err, want)
 				}
-				if !isZero(b.full) || !isZero(b.packed) || !isZero(b.rounded) || !isZero(b.touched[:cap(b.touched)]) {
+				if !isZero(b.unit.values) || !isZero(b.packed) || !isZero(b.rounded) || !isZero(b.unit.blocks[:cap(b.unit.blocks)]) {
 					t.Errorf("%s with %v, %s: the buffers keep %v", name, odd, end, b)
 				}
 			}
 		}
+	}
+}
+
+// Whatever a unit writes, in blocks that overlap or beyond their ends, it moves the sum by at most Δ.
+func TestNoWriteReachesAnotherUnit(t *testing.T) {
+	m := mechanism(t, 90, 1)
+	write := func(unit uint32, dst *Vector) error {
+		if unit > 0 {
+			dst.Block(30, 60)[0] = -5
+			return nil
+		}
+		own := dst.Block(0, 30)
+		own = own[:cap(own)]
+		for i := range own {
+			own[i] = 100
+		}
+		dst.Block(10, 40)[29]++
+		dst.Block(0, 90)[89]++
+		return nil
+	}
+	with, without := make([]int32, m.Dim), make([]int32, m.Dim)
+	must(t, AddVectors(with, []uint32{0, 1, 2}, m, write))
+	must(t, AddVectors(without, []uint32{1, 2}, m, write))
+	for i := range with {
+		with[i] -= without[i]
+	}
+	if with[89] == 0 || with[30] != 0 || !Within(with, m.DeltaSq()) {
+		t.Errorf("the unit moves the sum by %v", with)
 	}
 }

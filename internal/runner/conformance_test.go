@@ -44,8 +44,8 @@ const (
 )
 
 func (s *subject) testdata(file string) string {
-	_, folder, _ := strings.Cut(reflect.TypeOf(s.Phases[len(s.Phases)-1]).Elem().PkgPath(), "/pipeline/")
-	return filepath.Join(folder, "testdata", file)
+	_, folder, _ := strings.Cut(reflect.TypeOf(s.Phases[len(s.Phases)-1]).Elem().PkgPath(), "/internal/")
+	return filepath.Join("..", folder, "testdata", file)
 }
 
 func packageOf(p phase.Phase) string { return path.Base(reflect.TypeOf(p).Elem().PkgPath()) }

@@ -37,7 +37,7 @@ func TestARunOnABaseMadeElsewhere(t *testing.T) {
 	}
 	spec, err := config.ParseRun("elsewhere.yaml", []byte(`
 data: {kind: idx, public: true, class_names: [a, b, c], nominal_size: 60}
-base: ../model/pretrained/testdata/elsewhere
+base: ../../model/pretrained/testdata/elsewhere
 adapter: {rank: 1, alpha: 1}
 finetune: {batch: 60, steps: 2, clip: 0.1}
 sample: {images: 6, steps: 2, guidance: 1}

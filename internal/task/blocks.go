@@ -21,12 +21,12 @@ type Blocks struct {
 	Mechanism plan.Mechanism
 	Units     *dataset.Units
 	SetState  func(parameters []byte) error
-	// Contribute adds an image's part to dst[from:to], of Mechanism.Dim values, and changes no other.
-	Contribute func(dst []float32, image int) (from, to int)
+	// Contribute adds an image's part to its unit's vector, of Mechanism.Dim values.
+	Contribute func(dst *clip.Vector, image int)
 	Threads    int // that call Contribute at once; 0 means 1, in the order of the units' images
 	// Unit, unless nil, replaces Contribute where a unit's vector is not the mean over its images. It
-	// writes that vector, and calls touch for each block that it changed. Clipping follows all the same.
-	Unit func(dst []float32, images []uint32, touch func(from, to int))
+	// writes that vector. Clipping follows all the same.
+	Unit func(dst *clip.Vector, images []uint32)
 }
 
 // SetParameters implements worker.Task.
@@ -62,21 +62,21 @@ func (b Blocks) Accumulate(ctx context.Context, _ uint64, _ [32]byte, ids []uint
 // add is one thread's part.
 func (b Blocks) add(ctx context.Context, ids []uint32, own []int32) error {
 	if b.Unit != nil {
-		return clip.AddVectors(own, ids, b.Mechanism, func(id uint32, dst []float32, touch func(from, to int)) error {
+		return clip.AddVectors(own, ids, b.Mechanism, func(id uint32, dst *clip.Vector) error {
 			images, err := imagesOf(b.Units, id)
 			if err = cmp.Or(ctx.Err(), err); err == nil {
-				b.Unit(dst, images, touch)
+				b.Unit(dst, images)
 			}
 			return err
 		})
 	}
-	return clip.AddMeans(own, ids, b.Mechanism, func(id uint32, dst []float32, touch func(from, to int)) (int, error) {
+	return clip.AddMeans(own, ids, b.Mechanism, func(id uint32, dst *clip.Vector) (int, error) {
 		images, err := imagesOf(b.Units, id)
 		if err = cmp.Or(ctx.Err(), err); err != nil {
 			return 0, err
 		}
 		for _, image := range images {
-			touch(b.Contribute(dst, int(image)))
+			b.Contribute(dst, int(image))
 		}
 		return len(images), nil
 	})

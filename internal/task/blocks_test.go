@@ -21,15 +21,15 @@ func TestBlocksWipeContributions(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		var floats [][]float32
-		b := Blocks{Mechanism: m, Units: dataset.Grouped([]uint32{0, 0, 1, 1, 2}), Contribute: func(dst []float32, image int) (from, to int) {
-			floats, from = append(floats, dst), 3*(image%2)
-			dst[from]++
+		b := Blocks{Mechanism: m, Units: dataset.Grouped([]uint32{0, 0, 1, 1, 2}), Contribute: func(dst *clip.Vector, image int) {
+			block := dst.Block(3*(image%2), 3*(image%2)+3)
+			floats = append(floats, block)
+			block[0]++
 			if image == 3 && end == "cancelled" {
 				cancel()
 			} else if image == 3 && end == "panic" {
 				panic("in the middle of a unit")
 			}
-			return from, from + 3
 		}}
 		sum := make([]int32, m.Dim+1)
 		err := b.Accumulate(ctx, 0, [32]byte{}, []uint32{0, 1, 2}, sum)
@@ -56,15 +56,15 @@ func TestBlocksClipWholeUnits(t *testing.T) {
 		}
 		values[20] = float32(odd)
 		var buffer []float32
-		b := Blocks{Mechanism: m, Units: dataset.EachImage(3), Unit: func(dst []float32, images []uint32, touch func(from, to int)) {
-			switch buffer = dst; images[0] {
+		b := Blocks{Mechanism: m, Units: dataset.EachImage(3), Unit: func(dst *clip.Vector, images []uint32) {
+			switch images[0] {
 			case 0:
-				touch(60, 60+copy(dst[60:], values[18:]))
-				touch(3, 3+copy(dst[3:], values[:18]))
-				touch(3, 21)
+				buffer = dst.Block(60, 79)
+				copy(buffer, values[18:])
+				copy(dst.Block(3, 21), values[:18])
+				dst.Block(3, 21)
 			case 1:
-				dst[89] = 0.5
-				touch(72, 90)
+				dst.Block(72, 90)[17] = 0.5
 			}
 		}}
 		sumOf := func(ids ...uint32) []int32 {
@@ -90,9 +90,8 @@ func TestBlocksClipWholeUnits(t *testing.T) {
 // On a grid that no valid mechanism has, scaling alone would leave the vector too long.
 func TestTheNormOfARoundedUnitIsChecked(t *testing.T) {
 	for delta, kept := range map[int64]bool{4: false, 400: true} {
-		b := Blocks{Mechanism: plan.Mechanism{Dim: 400, Delta: delta, ClipNorm: 1}, Units: dataset.EachImage(1), Unit: func(dst []float32, _ []uint32, touch func(from, to int)) {
-			dst[0], dst[1] = 100, 100
-			touch(0, len(dst))
+		b := Blocks{Mechanism: plan.Mechanism{Dim: 400, Delta: delta, ClipNorm: 1}, Units: dataset.EachImage(1), Unit: func(dst *clip.Vector, _ []uint32) {
+			copy(dst.Block(0, dst.Len()), []float32{100, 100})
 		}}
 		sum := make([]int32, 401)
 		if err := b.Accumulate(t.Context(), 0, [32]byte{}, []uint32{0}, sum); err != nil || (sum[0] != 0) != kept {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/nn/classifier"
@@ -92,7 +93,8 @@ func (s *Score) Accumulate(ctx context.Context, step uint64, key [32]byte, ids [
 		return err
 	}
 	next := 0
-	return Blocks{Mechanism: s.Mechanism, Units: s.Units, Contribute: func(dst []float32, i int) (from, to int) {
+	return Blocks{Mechanism: s.Mechanism, Units: s.Units, Contribute: func(unit *clip.Vector, i int) {
+		dst := unit.Block(0, unit.Len())
 		class, outcome := s.Data.Label(i), ScoreWrong
 		if predicted[next] == class {
 			outcome = ScoreRight
@@ -107,7 +109,6 @@ func (s *Score) Accumulate(ctx context.Context, step uint64, key [32]byte, ids [
 		if s.Extension != nil {
 			s.Extension.Extend(dst, i)
 		}
-		return 0, len(dst)
 	}}.Accumulate(ctx, step, key, ids, sum)
 }
 

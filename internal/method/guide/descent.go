@@ -1,6 +1,7 @@
 package guide
 
 import (
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/logistic"
 )
@@ -24,11 +25,10 @@ const (
 
 // gradient writes a unit's gradient of the log likelihood. The classes' shares are priors in it, so that
 // rare classes are learnt too (Menon et al. 2021, logit adjustment).
-func (t *training) gradient(dst []float32, images []uint32, touch func(from, to int), r *reader) {
+func (t *training) gradient(dst *clip.Vector, images []uint32, r *reader) {
 	weight := 1 / linalg.Sqrt(float32(len(images)))
 	if t.validates(r, images) {
-		t.validate(dst[len(t.Weights):], images, weight, r)
-		touch(len(t.Weights), len(t.Weights)+t.classes)
+		t.validate(dst.Block(len(t.Weights), len(t.Weights)+t.classes), images, weight, r)
 		return
 	}
 	// Each of a unit's classes counts alike, so that what all its images share cancels out.
@@ -46,8 +46,7 @@ func (t *training) gradient(dst []float32, images []uint32, touch func(from, to 
 		linalg.Scale(residuals, 1/max(linalg.Norm(residuals), clipNorm))
 		for k, v := range residuals {
 			if from, to := k*len(r.input), (k+1)*len(r.input); linalg.Abs(v) > minResidual {
-				linalg.AddScaled(dst[from:to], weight*v, r.input)
-				touch(from, to)
+				linalg.AddScaled(dst.Block(from, to), weight*v, r.input)
 			}
 		}
 	}

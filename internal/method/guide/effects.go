@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/shrinkage"
@@ -30,8 +31,8 @@ func (t *training) productMeans() clipped.Means {
 // typicalNorm is that of the emphasised features, once their means are known.
 func (t *training) typicalNorm() float32 { return t.totals.Radius / t.margin }
 
-func (t *training) contributeEffects(dst []float32, images []uint32, touch func(from, to int), r *reader) {
-	t.productMeans().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
+func (t *training) contributeEffects(dst *clip.Vector, images []uint32, r *reader) {
+	t.productMeans().Contribute(dst, images, func(i int, row func(int) []float32) {
 		class, residual := r.Data.Label(i), r.cached(i)
 		linalg.AddScaled(residual, -1, t.means[class*t.dim:][:t.dim])
 		linalg.Multiply(residual, residual, t.emphasis)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/logistic"
@@ -77,10 +78,10 @@ func (t *guideTask) missing(images []uint32) []uint32 {
 	})
 }
 
-func (t *guideTask) unit(dst []float32, images []uint32, touch func(from, to int)) {
+func (t *guideTask) unit(dst *clip.Vector, images []uint32) {
 	r := t.readers.Get().(*reader)
 	defer t.readers.Put(r)
-	t.contribute(dst, t.selected(images), touch, r)
+	t.contribute(dst, t.selected(images), r)
 }
 
 // A reader gives one thread the features of a task's images. Each call overwrites the last one's result.

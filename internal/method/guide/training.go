@@ -3,6 +3,7 @@ package guide
 import (
 	"slices"
 
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/phase"
@@ -112,19 +113,19 @@ func (t *training) broadcast() phase.Fields {
 }
 
 // contribute writes a unit's part of the next sum, from its selected images. Goroutines may share a training for it.
-func (t *training) contribute(dst []float32, images []uint32, touch func(from, to int), r *reader) {
+func (t *training) contribute(dst *clip.Vector, images []uint32, r *reader) {
 	switch stage := t.stage(); {
 	case len(images) == 0:
 	case stage == descentStage:
-		t.gradient(dst, images, touch, r)
+		t.gradient(dst, images, r)
 	case stage == effectStage:
-		t.contributeEffects(dst, images, touch, r)
+		t.contributeEffects(dst, images, r)
 	case stage == meanStage:
-		t.estimator().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
+		t.estimator().Contribute(dst, images, func(i int, row func(int) []float32) {
 			linalg.AddMultiplied(row(r.Data.Label(i)), t.emphasis, r.cached(i))
 		})
 	default:
-		t.estimator().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
+		t.estimator().Contribute(dst, images, func(i int, row func(int) []float32) {
 			features := r.exact(i)
 			if stage == deviationStage {
 				linalg.Rectify(features)

@@ -9,6 +9,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/audit"
@@ -62,7 +63,7 @@ func (p *labelsPhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, erro
 	q := newQuery(p.layout)
 	return &task.Blocks{
 		Mechanism: m, Units: w.Units, Threads: w.Threads, SetState: q.fields().SetState,
-		Unit: func(dst []float32, images []uint32, touch func(from, to int)) { q.contribute(dst, w, images, touch) },
+		Unit: func(dst *clip.Vector, images []uint32) { q.contribute(dst, w, images) },
 	}, nil
 }
 

@@ -3,6 +3,7 @@ package labels
 import (
 	"math"
 
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/phase"
@@ -73,18 +74,22 @@ func newQuery(l layout) *query {
 func (q *query) fields() phase.Fields { return phase.Fields{&q.step, q.means, &q.radius} }
 
 // contribute writes a unit's vector, of means over its images. task.Blocks clips it to a norm of 1.
-func (q *query) contribute(dst []float32, w *phase.Worker, images []uint32, touch func(from, to int)) {
+func (q *query) contribute(dst *clip.Vector, w *phase.Worker, images []uint32) {
 	if q.step < countSteps {
-		q.count(dst, w, images, touch)
+		q.count(dst, w, images)
 		return
 	}
-	products := dst[:linalg.Triangle(q.width)]
+	var products []float32
+	if q.step > radiusStep {
+		products = dst.Block(0, linalg.Triangle(q.width))
+	} else {
+		products = make([]float32, linalg.Triangle(q.width)) // only their norm is contributed
+	}
 	for _, i := range images {
 		linalg.AddOuter(products, q.Schema.Centred(w.Attributes(int(i)), q.row(q.means, w.Data.Label(int(i)))))
 	}
 	if q.step > radiusStep {
 		linalg.Scale(products, 1/(q.radius*float32(len(images))))
-		touch(0, len(products))
 		return
 	}
 	bin, norm := 0, linalg.Norm(products)/float32(len(images))
@@ -92,8 +97,9 @@ func (q *query) contribute(dst []float32, w *phase.Worker, images []uint32, touc
 		bin++
 	}
 	clear(products)
-	dst[bin] = 1 / math.Sqrt2
-	pairs, known := dst[bins:][:linalg.Triangle(len(q.Schema))], make([]float32, len(q.Schema))
+	block := dst.Block(0, bins+linalg.Triangle(len(q.Schema)))
+	block[bin] = 1 / math.Sqrt2
+	pairs, known := block[bins:], make([]float32, len(q.Schema))
 	for _, i := range images {
 		for j, value := range w.Attributes(int(i)) {
 			if value != attributes.Unknown {
@@ -104,20 +110,19 @@ func (q *query) contribute(dst []float32, w *phase.Worker, images []uint32, touc
 		clear(known)
 	}
 	linalg.Scale(pairs, 1/(math.Sqrt2*float32(len(known)*len(images))))
-	touch(0, bins+len(pairs))
 }
 
 // count has a block for each class: the counts of the values, and then its own.
-func (q *query) count(dst []float32, w *phase.Worker, images []uint32, touch func(from, to int)) {
+func (q *query) count(dst *clip.Vector, w *phase.Worker, images []uint32) {
 	weight := 1 / (q.countNorm() * float32(len(images)))
 	for _, i := range images {
-		block := w.Data.Label(int(i)) * (q.width + 1)
+		from := w.Data.Label(int(i)) * (q.width + 1)
+		block := dst.Block(from, from+q.width+1)
 		for j, value := range w.Attributes(int(i)) {
 			if value != attributes.Unknown {
-				q.values(dst[block:], j)[value] += weight
+				q.values(block, j)[value] += weight
 			}
 		}
-		dst[block+q.width] += weight
-		touch(block, block+q.width+1)
+		block[q.width] += weight
 	}
 }

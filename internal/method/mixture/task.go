@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/format/floatbits"
@@ -77,9 +78,9 @@ func (t *mixtureTask) setState(state []byte) error {
 	return err
 }
 
-func (t *mixtureTask) unit(dst []float32, images []uint32, touch func(from, to int)) {
+func (t *mixtureTask) unit(dst *clip.Vector, images []uint32) {
 	if images = t.selected(images); len(images) > 0 {
-		t.fit.estimator().Contribute(dst, images, touch, t.add)
+		t.fit.estimator().Contribute(dst, images, t.add)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/format/floatbits"
@@ -109,7 +110,7 @@ type item struct {
 }
 
 // unit clips the mean over its items as one vector.
-func (t *regionTask) unit(dst []float32, images []uint32, touch func(from, to int)) {
+func (t *regionTask) unit(dst *clip.Vector, images []uint32) {
 	var items []item
 	for _, image := range t.selected(images) {
 		items = append(items, t.items(int(image))...)
@@ -119,7 +120,7 @@ func (t *regionTask) unit(dst []float32, images []uint32, touch func(from, to in
 		indices[i] = uint32(i)
 	}
 	if len(items) > 0 {
-		t.fit.estimator().Contribute(dst, indices, touch, func(i int, row func(group int) []float32) {
+		t.fit.estimator().Contribute(dst, indices, func(i int, row func(group int) []float32) {
 			linalg.AddScaled(row(items[i].group), 1, items[i].values)
 			clear(items[i].values)
 		})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/internal/evaluate/labelprobe"
 	"github.com/dploda/dploda/internal/evaluate/segmenter"
 	"github.com/dploda/dploda/internal/phase"
@@ -68,9 +69,8 @@ func (t *extended) Accumulate(ctx context.Context, step uint64, key [32]byte, id
 	if t.classDim > 0 {
 		return t.Score.Accumulate(ctx, step, key, ids, sum)
 	}
-	return task.Blocks{Mechanism: t.Mechanism, Units: t.Units, Threads: t.Threads, Contribute: func(dst []float32, i int) (from, to int) {
-		t.Extend(dst, i)
-		return 0, len(dst)
+	return task.Blocks{Mechanism: t.Mechanism, Units: t.Units, Threads: t.Threads, Contribute: func(dst *clip.Vector, i int) {
+		t.Extend(dst.Block(0, dst.Len()), i)
 	}}.Accumulate(ctx, step, key, ids, sum)
 }
 

@@ -5,6 +5,7 @@ package clipped
 import (
 	"math"
 
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
@@ -52,14 +53,13 @@ func (m Means) row(vector []float32, group int) []float32 {
 
 // Contribute writes a unit's vector into dst, which is zero. add must call row once for its image's
 // group, and add the image's values to the result.
-func (m Means) Contribute(dst []float32, images []uint32, touch func(from, to int), add func(image int, row func(group int) []float32)) {
+func (m Means) Contribute(dst *clip.Vector, images []uint32, add func(image int, row func(group int) []float32)) {
 	var rows [][]float32
 	for _, image := range images {
 		add(int(image), func(group int) []float32 {
-			row := m.row(dst, group)
+			row := dst.Block(group*(m.Width+2), (group+1)*(m.Width+2))
 			if row[m.Width]++; row[m.Width] == 1 {
 				rows = append(rows, row)
-				touch(group*len(row), (group+1)*len(row))
 			}
 			return row[:m.Width]
 		})
@@ -77,8 +77,9 @@ func (m Means) Contribute(dst []float32, images []uint32, touch func(from, to in
 		row[m.Width], row[m.Width+1] = factorWeight*factor*share, shareWeight*share
 	}
 	end := Dim(m.Groups, m.Width)
-	dst[end-2], dst[end-1] = unitWeight, logNormWeight*min(linalg.Log(max(m.Margin*ratio, 1/math.E)), 1)
-	touch(end-2, end)
+	tail := dst.Block(end-2, end)
+	tail[0] = unitWeight
+	tail[1] = logNormWeight * min(linalg.Log(max(m.Margin*ratio, 1/math.E)), 1)
 }
 
 // Add takes a noised sum, and moves the radius (Andrew et al. 2021) as far as the noise allows.

@@ -2,9 +2,9 @@ package clipped
 
 import (
 	"math/rand/v2"
-	"slices"
 	"testing"
 
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
@@ -16,21 +16,15 @@ func newMeans(groups int, sigma, radius float32) Means {
 	return Means{groups, width, sigma, margin, &Totals{Radius: radius, Rows: make([]float32, Dim(groups, width))}}
 }
 
-// vector is a unit's, which must be no longer than 1, and zero outside the blocks that it names.
+// vector is a unit's, which must be no longer than 1.
 func vector(t *testing.T, m Means, images int, group func() int, value func() float32) []float32 {
-	dst, touched := make([]float32, len(m.Rows)), make([]bool, len(m.Rows))
-	touch := func(from, to int) { copy(touched[from:], slices.Repeat([]bool{true}, to-from)) }
-	m.Contribute(dst, make([]uint32, images), touch, func(_ int, row func(int) []float32) {
+	dst := make([]float32, len(m.Rows))
+	m.Contribute(clip.NewVector(dst), make([]uint32, images), func(_ int, row func(int) []float32) {
 		values := row(group())
 		for j := range values {
 			values[j] += value()
 		}
 	})
-	for i, v := range dst {
-		if v != 0 && !touched[i] {
-			t.Fatalf("coordinate %d would stay for the next unit", i)
-		}
-	}
 	if !(linalg.Norm(dst) <= 1) {
 		t.Fatalf("a unit's vector has the norm %v", linalg.Norm(dst))
 	}

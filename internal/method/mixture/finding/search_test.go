@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/phase/clipped"
@@ -26,7 +27,7 @@ func TestASearchFindsABumpInItsClassAlone(t *testing.T) {
 			random.Normals(terms)
 			linalg.Scale(terms, 0.1)
 			s.Add(terms, truth, i%2, random)
-			e.Contribute(vector, []uint32{0}, func(int, int) {}, func(_ int, row func(int) []float32) { add(row(i%groups), terms, i%2) })
+			e.Contribute(clip.NewVector(vector), []uint32{0}, func(_ int, row func(int) []float32) { add(row(i%groups), terms, i%2) })
 			linalg.AddScaled(sum, 1, vector)
 		}
 		e.Add(sum)

@@ -1,6 +1,10 @@
 package latent
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/dploda/dploda/dp/clip"
+)
 
 // maxCacheBytes bounds a Cache. Images beyond it have their features computed in every round.
 const maxCacheBytes = 128 << 20
@@ -30,13 +34,14 @@ func (c *Cache) SetState(state []byte) error {
 }
 
 // Contribute is [Mixture.Contribute] for an image, whose values it asks for only if it needs them.
-func (c *Cache) Contribute(dst []float32, image, class int, values func() []float32) (from, to int) {
+func (c *Cache) Contribute(dst *clip.Vector, image, class int, values func() []float32) {
 	m := c.mixture
 	if m.stage(int(m.round[0])) <= classStage || image >= len(c.features) {
-		return m.Contribute(dst, values(), class)
+		m.Contribute(dst, values(), class)
+		return
 	}
 	if c.features[image] == nil {
 		c.features[image] = m.observe(values(), class).features
 	}
-	return m.add(dst, observation{features: c.features[image]}, class)
+	m.add(dst, observation{features: c.features[image]}, class)
 }

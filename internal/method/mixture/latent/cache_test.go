@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/internal/nn/draws"
 )
 
@@ -21,8 +22,8 @@ func TestACacheChangesNoBit(t *testing.T) {
 			want := normals(random.Stream(uint64(round), attempt, draws.Noise), s.Dim())
 			got := slices.Clone(want)
 			for i := range n {
-				m.Contribute(want, image(i), i%2)
-				cache.Contribute(got, i, i%2, func() []float32 { reads++; return image(i) })
+				m.Contribute(clip.NewVector(want), image(i), i%2)
+				cache.Contribute(clip.NewVector(got), i, i%2, func() []float32 { reads++; return image(i) })
 			}
 			if !slices.Equal(got, want) {
 				t.Fatalf("attempt %d has another sum in round %d", attempt, round)

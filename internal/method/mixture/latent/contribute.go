@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/internal/numeric/fmath"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 )
@@ -63,11 +64,10 @@ func (s Spec) Dim() int {
 func (s Spec) residualBlock() int { return s.features() + 2 + linalg.Triangle(s.Shape[0]) }
 func (s Spec) momentBlock() int   { return linalg.Triangle(s.Directions + 1) }
 
-// Contribute adds an image's part of the next round to dst, which has Dim coordinates, and says
-// which these are. values are its pixels from -1 to 1, or its latent. Blocks of a round are equal
-// or do not overlap.
-func (m *Mixture) Contribute(dst, values []float32, class int) (from, to int) {
-	return m.add(dst, m.observe(values, class), class)
+// Contribute adds an image's part of the next round to dst, which has Dim coordinates.
+// values are its pixels from -1 to 1, or its latent.
+func (m *Mixture) Contribute(dst *clip.Vector, values []float32, class int) {
+	m.add(dst, m.observe(values, class), class)
 }
 
 // An observation is what rounds take of an image. After classStage they need only its features.
@@ -85,7 +85,7 @@ func (m *Mixture) observe(values []float32, class int) (o observation) {
 }
 
 // add is Contribute, and leaves the observation as it is.
-func (m *Mixture) add(dst []float32, o observation, class int) (from, to int) {
+func (m *Mixture) add(dst *clip.Vector, o observation, class int) {
 	features, stage, k := o.features, m.stage(int(m.round[0])), class*m.Components
 	if stage >= clusterStage {
 		k = m.nearest(features, class)
@@ -94,26 +94,25 @@ func (m *Mixture) add(dst []float32, o observation, class int) (from, to int) {
 	switch stage {
 	case scaleStage:
 		linalg.Clip(r, Norm)
+		block := dst.Block(0, len(r))
 		for j, v := range r {
-			dst[j] += linalg.Abs(v)
+			block[j] += linalg.Abs(v)
 		}
-		return 0, len(r)
+		return
 	case directionStage:
 		linalg.Clip(r, Norm)
-		linalg.AddOuter(dst, r)
-		return 0, linalg.Triangle(len(r))
+		linalg.AddOuter(dst.Block(0, linalg.Triangle(len(r))), r)
+		return
 	case momentStage:
 		x := linalg.Combine(m.basis, r)
 		for i, w := range m.whitening() {
 			x[i] *= w
 		}
 		linalg.Clip(x, float32(math.Sqrt(Norm-biasCoordinate*biasCoordinate)))
-		from = k * m.momentBlock()
-		linalg.AddOuter(dst[from:], append(x, biasCoordinate))
-		return from, from + m.momentBlock()
+		linalg.AddOuter(dst.Block(k*m.momentBlock(), (k+1)*m.momentBlock()), append(x, biasCoordinate))
+		return
 	}
-	from = k * m.residualBlock()
-	block := dst[from:][:m.residualBlock()]
+	block := dst.Block(k*m.residualBlock(), (k+1)*m.residualBlock())
 	low := slices.Clone(features[:m.Frequencies])
 	linalg.AddScaled(low, -1, m.mean(k)[:m.Frequencies])
 	logRadius := fmath.Log(float64(linalg.Sqrt(linalg.Dot(low, low))/m.radii[k]) + 1e-6)
@@ -129,7 +128,6 @@ func (m *Mixture) add(dst []float32, o observation, class int) (from, to int) {
 	case classStage:
 		block[len(r)+2] += float32(explainedWeight * o.explained)
 	}
-	return from, from + len(block)
 }
 
 // addColours adds the second moments of the channels around their means, at a fixed norm.

@@ -5,6 +5,7 @@ import (
 	"math"
 	"testing"
 
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
@@ -21,7 +22,7 @@ func TestAShortFitKeepsWhatWasReleased(t *testing.T) {
 		for round := range Rounds {
 			sum := normals(random.Stream(uint64(round), 0, draws.Noise), s.Dim())
 			for i := range n {
-				whole.Contribute(sum, image(i), i%2)
+				whole.Contribute(clip.NewVector(sum), image(i), i%2)
 			}
 			m := New(s, 1)
 			if whole.Update(round, sum) != nil || m.SetState(whole.State()) != nil {

@@ -9,6 +9,7 @@ import (
 
 	"gonum.org/v1/gonum/mat"
 
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/method/mixture/pose"
 	"github.com/dploda/dploda/internal/nn/draws"
@@ -49,7 +50,7 @@ func fit(t testing.TB, s Spec, n int, sigma float64) *Mixture {
 		random.Stream(uint64(round), 0, draws.Noise).Normals(sum)
 		linalg.Scale(sum, float32(sigma))
 		for i := range n {
-			worker.Contribute(sum, image(i), i%2)
+			worker.Contribute(clip.NewVector(sum), image(i), i%2)
 		}
 		if err := m.Update(round, sum); err != nil {
 			t.Fatal(err)
@@ -163,7 +164,7 @@ func TestTwoTonesStayTwoTones(t *testing.T) {
 			for i := range n {
 				x := slices.Repeat([]float32{-1}, 64)
 				linalg.Fill(x[:4*(3+i%11)], 1)
-				m.Contribute(sum, x, 0)
+				m.Contribute(clip.NewVector(sum), x, 0)
 			}
 			if err := m.Update(round, sum); err != nil {
 				t.Fatal(err)
@@ -316,13 +317,13 @@ func TestContributionsStayInTheirBlockAndNorm(t *testing.T) {
 		for i := range 60 {
 			x, own := image(i), make([]float32, s.Dim())
 			linalg.Scale(x, []float32{1, 1, 1e3, 0}[i%4])
-			from, to := m.Contribute(own, x, i%2)
+			m.Contribute(clip.NewVector(own), x, i%2)
 			extra := map[stage]float32{colourStage: colourWeight, classStage: explainedWeight}[m.stage(round)] // the worker clips it
 			limit := linalg.Sqrt(Norm+extra*extra) * 1.0001
-			if norm := linalg.Sqrt(linalg.Dot(own, own)); !(norm <= limit) || linalg.Dot(own[from:to], own[from:to]) != linalg.Dot(own, own) {
-				t.Fatalf("round %d, image %d: norm %v, of which %v in its block", round, i, norm, linalg.Sqrt(linalg.Dot(own[from:to], own[from:to])))
+			if norm := linalg.Sqrt(linalg.Dot(own, own)); !(norm <= limit) {
+				t.Fatalf("round %d, image %d: norm %v", round, i, norm)
 			}
-			m.Contribute(sum, x, i%2)
+			m.Contribute(clip.NewVector(sum), x, i%2)
 		}
 		if err := m.Update(round, sum); err != nil {
 			t.Fatal(err)

@@ -4,6 +4,7 @@ import (
 	"math"
 	"testing"
 
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/method/mixture/pose"
 	"github.com/dploda/dploda/internal/nn/draws"
@@ -34,7 +35,7 @@ func fitBars(t *testing.T, angle func(uniform float64) float64) *Mixture {
 		sum := make([]float32, m.Dim())
 		for i := range n {
 			s := random.Stream(uint64(i), 7, draws.Start)
-			m.Contribute(sum, bar(angle(s.Float64()), 1.4*s.Float64()-0.7), 0)
+			m.Contribute(clip.NewVector(sum), bar(angle(s.Float64()), 1.4*s.Float64()-0.7), 0)
 		}
 		if err := m.Update(round, sum); err != nil {
 			t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/dp/account"
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/audit"
 	"github.com/dploda/dploda/internal/bench"
@@ -93,8 +94,8 @@ func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, err
 
 func blocks(fit *Mixture, m plan.Mechanism, w *phase.Worker) *task.Blocks {
 	cache := NewCache(fit, w.Data.Len())
-	return &task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, SetState: cache.SetState, Contribute: func(dst []float32, i int) (from, to int) {
-		return cache.Contribute(dst, i, w.Data.Label(i), func() []float32 {
+	return &task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, SetState: cache.SetState, Contribute: func(dst *clip.Vector, i int) {
+		cache.Contribute(dst, i, w.Data.Label(i), func() []float32 {
 			if w.Latents != nil {
 				return w.Latents.Values[i]
 			}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/method/mixture/pose"
 	"github.com/dploda/dploda/internal/nn/draws"
@@ -105,7 +106,7 @@ func TestMovingObjectsKeepOneOutline(t *testing.T) {
 	for round := range Rounds {
 		sum := make([]float32, m.Dim())
 		for i := range n {
-			m.Contribute(sum, ring(randomPose(i)), 0)
+			m.Contribute(clip.NewVector(sum), ring(randomPose(i)), 0)
 		}
 		if err := m.Update(round, sum); err != nil {
 			t.Fatal(err)
