@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/watch"
@@ -64,7 +65,7 @@ func (b *bench) Finish(_ context.Context, c *Cell, _ watch.Observer) error {
 	}
 	report := results.Report{Seconds: map[string]float64{"sample": 7}, Classifiers: []*results.Classifier{{Name: "cnn", Test: &results.Scores{Right: tested}}}}
 	if c.Spec.Score != nil {
-		report.Score = results.NewScore(1000*counted, 1000*(1-counted), 1)
+		report.Score = section.NewScore(1000*counted, 1000*(1-counted), 1)
 	}
 	content, _ := json.Marshal(report)
 	err = errors.Join(os.MkdirAll(filepath.Join(c.Folder, "share"), 0o755), os.WriteFile(filepath.Join(c.Folder, "share", "report.json"), content, 0o644))

@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/nn/encoder"
 	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
@@ -65,14 +66,14 @@ func (j *judge) classify(ctx context.Context, network classifier.Network, images
 		if err != nil {
 			return nil, err
 		}
-		r.HeldOut = results.NewScores(heldOut, predicted, names)
+		r.HeldOut = section.NewScores(heldOut, predicted, names)
 	}
 	if j.test != nil {
 		predicted, err := trained.Predict(ctx, j.test)
 		if err != nil {
 			return nil, err
 		}
-		r.Test = results.NewScores(j.test, predicted, names)
+		r.Test = section.NewScores(j.test, predicted, names)
 	}
 	return r, nil
 }

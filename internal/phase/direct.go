@@ -7,10 +7,10 @@ import (
 	"runtime"
 
 	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/internal/task"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/model/unet"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 // SetDirect makes this a run that trains a classifier and no generator. For report and statement, the
@@ -23,25 +23,24 @@ func (r *Run) SetDirect(opener task.Opener, start []byte, origin string) {
 }
 
 // ReportDirect describes such a run's classifier and, for data declared public, tests it on real images.
-func (r *Run) ReportDirect(ctx context.Context, o *Outcome, c *results.Classifier) error {
-	o.Report.Direct, o.Report.Classifiers, o.Report.SyntheticImages, o.Report.BaselineImages = true, []*results.Classifier{c}, 0, 0
+func (r *Run) ReportDirect(ctx context.Context, o *Outcome, c *section.Classifier) (section.Section, error) {
+	s := section.Section{Direct: c}
 	if o.Test == nil {
-		return nil
+		return s, nil
 	}
-	path := o.Folder.Share(results.ClassifierFile)
+	path := o.Folder.Share(section.ClassifierFile)
 	content, err := os.ReadFile(path)
 	if err != nil {
-		return err
+		return s, err
 	}
 	trained, err := r.Opener.Open(content, o.Device, runtime.NumCPU())
 	if err != nil {
-		return fmt.Errorf("%s is damaged: %w", path, err)
+		return s, fmt.Errorf("%s is damaged: %w", path, err)
 	}
 	predicted, err := trained.Predict(ctx, o.Test)
 	if err != nil {
-		return err
+		return s, err
 	}
-	c.Test = results.NewScores(o.Test, predicted, r.Classes)
-	o.Report.ClassifierAccuracy = &c.Test.Right
-	return nil
+	c.Test = section.NewScores(o.Test, predicted, r.Classes)
+	return s, nil
 }

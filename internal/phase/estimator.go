@@ -6,7 +6,7 @@ import (
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/pipeline/results"
+	"github.com/dploda/dploda/internal/sampler"
 )
 
 // Estimator is a model that is fitted to released sums.
@@ -30,7 +30,7 @@ type Fit struct {
 	Mechanism plan.Mechanism
 	File      string
 	// Describe enters the saved file, of this SHA-256, in the recipe.
-	Describe func(recipe *results.Recipe, hash string)
+	Describe func(recipe *sampler.Recipe, hash string)
 	// Broadcast returns the part of the state that the workers need next; nil: all of it.
 	Broadcast func() Fields
 	// PostProcess, unless nil, returns the file in the place of Encode. It runs once, after all phases, and so may

@@ -18,11 +18,11 @@ import (
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
-	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker"
 )
 
@@ -59,8 +59,8 @@ type Phase interface {
 	Learner(plan.Mechanism, *Coordinator) (Learner, error)
 	// Forecast is what `dploda plan` says.
 	Forecast() Forecast
-	// Report fills in the phase's part of the report.
-	Report(context.Context, *Outcome) error
+	// Report returns the phase's section of the report.
+	Report(context.Context, *Outcome) (section.Section, error)
 }
 
 // Trainer is the phase of DP-SGD, of which a run has one. It takes finetune.steps steps of finetune.batch units, and
@@ -130,17 +130,12 @@ type Ablation struct {
 	Images    int
 	Hard      bool // without soft labels
 	// Row is its row in the phase's part of the report.
-	Row results.Ablation
-	// Accuracy, if set, is a field of the report that takes the result instead; nil skips it.
-	Accuracy func(*results.Report) **float64
+	Row section.Ablation
 }
 
-// Field makes room in a report for the result of an ablation of the named phase.
-func (a Ablation) Field(r *results.Report, phase string) **float64 {
-	if a.Accuracy != nil {
-		return a.Accuracy(r)
-	}
-	r.Phases[phase].Ablations = append(r.Phases[phase].Ablations, &a.Row)
+// AddTo appends the ablation's row to its phase's section, and returns where its accuracy goes.
+func (a Ablation) AddTo(s *section.Phase) **float64 {
+	s.Ablations = append(s.Ablations, &a.Row)
 	return &a.Row.Accuracy
 }
 
@@ -190,7 +185,7 @@ type AttributeLearner interface {
 type Output struct {
 	Context context.Context // of the one call of each Save
 	Folder  *rundir.Folder
-	Recipe  *results.Recipe // goes into the adapter's file
+	Recipe  *sampler.Recipe // goes into the adapter's file
 	Device  string          // the kind that draws the run's own images
 }
 
@@ -226,13 +221,17 @@ type Work struct {
 
 // Outcome is a run whose private phases are over.
 type Outcome struct {
-	Report       *results.Report
 	EpsilonAlone *float64           // of the phase's charges; nil in test mode
 	Generator    *sampler.Generator // of the run's images; nil where it makes none
 	Test         dataset.Dataset    // real held-out images; nil unless the data are declared public
 	Folder       *rundir.Folder
 	Device       device.Device
 	Observer     watch.Observer
+}
+
+// Summarise returns the section of a phase that has only a sentence to say, beside its cost.
+func (o *Outcome) Summarise(summary string) section.Section {
+	return section.Section{Phase: &section.Phase{Summary: summary, EpsilonAlone: o.EpsilonAlone}}
 }
 
 // Find returns the first of the phases, tasks or learners that is a T. A Fit stands for its Estimator too.

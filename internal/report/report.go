@@ -108,7 +108,7 @@ func (r *Run) Failure(synthetic, before dataset.Dataset) *results.Failure {
 }
 
 // AddPhases lets each phase fill in its part, and tells it what its charges cost by themselves.
-func (r *Run) AddPhases(ctx context.Context, outcome phase.Outcome) error {
+func (r *Run) AddPhases(ctx context.Context, rep *results.Report, outcome phase.Outcome) error {
 	run, _ := r.Ledger.Run(r.ID) // known: the statement was made of it
 	for _, p := range r.Phases {
 		o := outcome
@@ -121,11 +121,13 @@ func (r *Run) AddPhases(ctx context.Context, outcome phase.Outcome) error {
 				return err
 			}
 			o.EpsilonAlone = &cost.Epsilon
-			o.Report.Parts = append(o.Report.Parts, results.Part{Name: p.About().Name, EpsilonAlone: cost.Epsilon})
+			rep.Parts = append(rep.Parts, results.Part{Name: p.About().Name, EpsilonAlone: cost.Epsilon})
 		}
-		if err := p.Report(ctx, &o); err != nil {
+		s, err := p.Report(ctx, &o)
+		if err != nil {
 			return err
 		}
+		addSection(rep, p.About().Name, s)
 	}
 	return nil
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/nn/encoder"
 	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/internal/task"
 	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/pipeline/results"
@@ -98,7 +99,7 @@ func ExactAccuracy(ctx context.Context, spec *config.RunSpec, opts RunOptions, o
 	if err != nil {
 		return nil, err
 	}
-	a.Scores = results.NewScores(images, predicted, r.Classes)
+	a.Scores = section.NewScores(images, predicted, r.Classes)
 	labels = r.withClassRow(labels, a.Scores, nil)
 	a.BalancedAccuracy, _ = a.Balanced()
 	a.MajorityClass, a.MajorityAccuracy = a.Majority()

@@ -33,7 +33,7 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 	}
 	out := &report.Run{Plan: r.Plan, Folder: r.folder, ID: ledger.RunID(r.identity.RunID), Ledger: view, TestMode: r.opts.TestSeed != nil}
 	rep := out.New(r.dev.Kind())
-	outcome := phase.Outcome{Report: rep, Test: r.test, Folder: r.folder, Device: r.dev, Observer: r.obs}
+	outcome := phase.Outcome{Test: r.test, Folder: r.folder, Device: r.dev, Observer: r.obs}
 	if m != nil {
 		outcome.Generator = m.Generator
 	}
@@ -44,7 +44,7 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 		}
 		rep.EpsilonSpent = &statement.EpsilonSpent
 	}
-	if err := out.AddPhases(ctx, outcome); err != nil {
+	if err := out.AddPhases(ctx, rep, outcome); err != nil {
 		return nil, err
 	}
 	if m != nil {
@@ -209,10 +209,7 @@ func (r *run) judgePublicly(ctx context.Context, m *model, before dataset.Datase
 	}
 	for _, p := range r.Phases {
 		for _, a := range p.About().Ablations {
-			accuracy := a.Field(report, p.About().Name)
-			if accuracy == nil {
-				continue
-			}
+			accuracy := a.AddTo(report.Phases[p.About().Name])
 			a.Images = min(a.Images, r.synthetic.Len()) // the sampling may have been ended early
 			images, err := r.sampleAblation(ctx, m, a)
 			if err != nil {

@@ -10,7 +10,6 @@ import (
 	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/diffusion"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 // AdapterFile is the name in share/ of the adapter, whose metadata hold the recipe.
@@ -21,7 +20,7 @@ type Format struct {
 	File string // its name in share/
 	// Open reads the file by the version that it stores, and checks it against the generator's
 	// base, classes and earlier links.
-	Open func(g *Generator, recipe *results.Recipe, content []byte) (Link, error)
+	Open func(g *Generator, recipe *Recipe, content []byte) (Link, error)
 	// Describe is the headline of `dploda inspect`; an error says that the file is something else.
 	Describe func(content []byte) (string, error)
 }
@@ -36,7 +35,7 @@ func (f *Format) With(holds func(content []byte) bool, other *Format) *Format {
 	}
 	return &Format{
 		File: f.File,
-		Open: func(g *Generator, recipe *results.Recipe, content []byte) (Link, error) {
+		Open: func(g *Generator, recipe *Recipe, content []byte) (Link, error) {
 			return choose(content).Open(g, recipe, content)
 		},
 		Describe: func(content []byte) (string, error) { return choose(content).Describe(content) },
@@ -142,7 +141,7 @@ type Sink = func(index int, image []uint8) error
 
 // A Crediter hands out images that others have made.
 type Crediter interface {
-	Credit(g *Generator, n int) *results.PublicImages
+	Credit(g *Generator, n int) *PublicImages
 }
 
 // A Labeler gives each image a probability for each class.
@@ -185,7 +184,7 @@ type Tracer interface {
 }
 
 // Attach appends the link of each format whose file is among files, by their names in share/.
-func (g *Generator) Attach(formats []Format, recipe *results.Recipe, files map[string][]byte) error {
+func (g *Generator) Attach(formats []Format, recipe *Recipe, files map[string][]byte) error {
 	hashes := recipe.Hashes()
 	for _, f := range formats {
 		content := files[f.File]

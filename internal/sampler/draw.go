@@ -14,7 +14,6 @@ import (
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/numeric/resample"
 	"github.com/dploda/dploda/model/diffusion"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 // Compiled is a generator whose networks are on its device.
@@ -92,9 +91,9 @@ const batchGroups = 64
 // Draw makes the images of the given indices and hands them to out in any order, but never two
 // at once. The first error ends the work.
 func (c *Compiled) Draw(ctx context.Context, indices iter.Seq[int], out Sink) error {
-	renderers := map[string]Renderer{results.OriginDrawn: {batchGroups * max(c.Sampler.Threads, 1) * c.Denoiser.Lanes, denoise}}
+	renderers := map[string]Renderer{OriginDrawn: {batchGroups * max(c.Sampler.Threads, 1) * c.Denoiser.Lanes, denoise}}
 	if _, ok := First[Steerer](c.Generator); ok {
-		renderers[results.OriginDrawn] = Renderer{math.MaxInt, drawCohorts} // a batch's end would cut cohorts
+		renderers[OriginDrawn] = Renderer{math.MaxInt, drawCohorts} // a batch's end would cut cohorts
 	}
 	maps.Copy(renderers, c.renderers)
 	pending := map[string][]int{}

@@ -1,9 +1,9 @@
 package sampler
 
 import (
+	"fmt"
 	"slices"
-
-	"github.com/dploda/dploda/pipeline/results"
+	"strings"
 )
 
 // Class is that of image i.
@@ -65,7 +65,7 @@ func (g *Generator) Origin(i int) string {
 	if s, _ := g.Supplier(i); s != nil {
 		return s.Origin()
 	}
-	return results.OriginDrawn
+	return OriginDrawn
 }
 
 // Count is how many of the first n images have an origin.
@@ -80,14 +80,14 @@ func (g *Generator) Count(origin string, n int) (count int) {
 
 // Origins is Origin, or nil if the network draws all of the first n images.
 func (g *Generator) Origins(n int) func(i int) string {
-	if g.Count(results.OriginDrawn, n) == n {
+	if g.Count(OriginDrawn, n) == n {
 		return nil
 	}
 	return g.Origin
 }
 
 // Credit says which of the first n images are public ones; nil if none is.
-func (g *Generator) Credit(n int) *results.PublicImages {
+func (g *Generator) Credit(n int) *PublicImages {
 	if c, ok := First[Crediter](g); ok {
 		return c.Credit(g, n)
 	}
@@ -100,4 +100,32 @@ func (g *Generator) Notes() (notes []string) {
 		notes = append(notes, link.Note())
 	}
 	return notes
+}
+
+// Where an image comes from, as samples.npz and images/origins.csv say it.
+const (
+	OriginDrawn     = "drawn"     // by the network
+	OriginDistilled = "distilled" // painted from a released cluster mean
+	OriginPublic    = "public"    // a real image of the base's public set
+)
+
+// PublicImages credits those among the images handed out that no network drew.
+type PublicImages struct {
+	Images    int      `json:"images"`
+	Unchanged int      `json:"unchanged"` // the others are mirrored or moved a little
+	Classes   []string `json:"classes"`   // all of whose images they are
+	// After is how many distilled images come first in such a class.
+	After   int    `json:"after_distilled,omitempty"`
+	Source  string `json:"source"`
+	Licence string `json:"licence"`
+}
+
+// Sentence is the credit for people.
+func (p *PublicImages) Sentence() string {
+	which := "all"
+	if p.After > 0 {
+		which = fmt.Sprintf("all but the first %d, which are distilled,", p.After)
+	}
+	return fmt.Sprintf("%d of the images are public ones that the teacher chose, %d as they are and %d hardly changed: %s of %s. Source: %s. Licence: %s.",
+		p.Images, p.Unchanged, p.Images-p.Unchanged, which, strings.Join(p.Classes, ", "), p.Source, p.Licence)
 }

@@ -5,14 +5,8 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/section"
 )
-
-// leastFit is the share of its training images that a classifier gets right if it fits them.
-const leastFit = 0.98
-
-// Underfits reports that the classifier gets too many of its own training images wrong. It is false
-// without a Fit.
-func (c *Classifier) Underfits() bool { return c.Fit != nil && *c.Fit < leastFit }
 
 const (
 	// plentyOfImages is what `init` draws. More teach a classifier little more.
@@ -21,26 +15,6 @@ const (
 	plentySeen = 100_000
 )
 
-const (
-	ownerCanMeasure = "The owner of the images can get exact figures with 'dploda accuracy', outside ε."
-	anotherRun      = "Another run, which costs ε again, can do better with more images a class or fewer classes, a larger ε, " +
-		"images cropped to what tells the classes apart, or a base made from public images like yours (docs/planning.md)."
-)
-
-// Advice says what to do about a score that is inconclusive or poor; else "". That of a Report
-// knows the classifier, too.
-func (s *Score) Advice() string {
-	switch {
-	case s.inconclusive():
-		return "This does not show that the run learned anything: only the largest class has enough held-out units to be measured. " + ownerCanMeasure
-	case s.poor():
-		return "That is poor. " + anotherRun
-	case s.Balanced() && *s.ByClass.BalancedAccuracy-2*s.ByClass.Error < s.ByClass.halfway():
-		return "The noise is too large to rule out a poor result. " + ownerCanMeasure
-	}
-	return ""
-}
-
 // Advice says how to read the run's score, or the lack of one; "" if there is nothing to add.
 func (r *Report) Advice() string { return r.advice("RUN") }
 
@@ -48,17 +22,17 @@ func (r *Report) Advice() string { return r.advice("RUN") }
 func (r *Report) advice(runDir string) string {
 	switch s := r.Score; {
 	case r.Unmeasured(), s != nil && s.Accuracy == nil && !s.Balanced():
-		return ownerCanMeasure
+		return section.OwnerCanMeasure
 	case s == nil && r.Segmentation != nil && r.Segmentation.Dice == nil:
-		return ownerCanMeasure
+		return section.OwnerCanMeasure
 	case s == nil:
 		return ""
-	case !s.poor() || s.inconclusive():
+	case !s.Poor() || s.Inconclusive():
 		return s.Advice()
 	case r.Failure != nil:
 		return "That is poor, because " + r.Failure.Headline() + "."
 	}
-	costly := anotherRun
+	costly := section.AnotherRun
 	if len(r.EndedShort) > 0 {
 		costly = "The phase that ended short may be to blame."
 	}
@@ -78,26 +52,26 @@ func (r *Report) advice(runDir string) string {
 func (r *Report) diagnose(c *Classifier) (cause, flags string) {
 	cause = fmt.Sprintf("it was trained for %s on %d synthetic images", terminal.Count(c.Epochs, "epoch"), c.TrainedImages)
 	if c.Fit != nil {
-		cause += fmt.Sprintf(" and gets %s of them right", percent(*c.Fit))
+		cause += fmt.Sprintf(" and gets %s of them right", section.Percent(*c.Fit))
 	}
 	switch {
 	case r.fewImages():
 		return cause + ", but so few images teach little", fmt.Sprintf("--n %d", plentyOfImages)
 	case c.Epochs*c.TrainedImages < plentySeen:
-		return cause + ", but that is a short training", fmt.Sprintf("--epochs %d", c.moreEpochs())
+		return cause + ", but that is a short training", fmt.Sprintf("--epochs %d", moreEpochs(c))
 	}
 	return cause, ""
 }
 
 func (r *Report) fewImages() bool { return r.SyntheticImages <= plentyOfImages/4 }
 
-func (c *Classifier) moreEpochs() int { return max(2*c.Epochs, 4*plentySeen/max(1, c.TrainedImages)) }
+func moreEpochs(c *Classifier) int { return max(2*c.Epochs, 4*plentySeen/max(1, c.TrainedImages)) }
 
 // retrainingTime is a clause on how long the command of diagnose takes.
 func (r *Report) retrainingTime(c *Classifier) string {
 	switch {
 	case !r.fewImages():
-		return fmt.Sprintf(", which trains %d times as long as the run's classifier did", c.moreEpochs()/max(1, c.Epochs))
+		return fmt.Sprintf(", which trains %d times as long as the run's classifier did", moreEpochs(c)/max(1, c.Epochs))
 	case r.SamplesPerSec <= 0:
 		return fmt.Sprintf(", which draws for %d times as long as the run did", plentyOfImages/max(1, r.SyntheticImages))
 	}
@@ -113,3 +87,6 @@ func (r *Report) retrainingTime(c *Classifier) string {
 func (r *Report) Unmeasured() bool {
 	return r.Score == nil && r.ClassifierAccuracy == nil && !r.Labels.Measured() && r.Segmentation == nil
 }
+
+// RetrainedFile is the classifier of `dploda retrain`. The statement has the hash of another file as ClassifierFile.
+const RetrainedFile = "retrained.safetensors"

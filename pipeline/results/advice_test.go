@@ -3,11 +3,13 @@ package results
 import (
 	"strings"
 	"testing"
+
+	"github.com/dploda/dploda/internal/section"
 )
 
 func TestTheScoreComesFirstWithChanceAndAdvice(t *testing.T) {
 	for right, poor := range map[float64]bool{140: true, 420: false} {
-		s := NewScore(right, 500-right, 5)
+		s := section.NewScore(right, 500-right, 5)
 		s.Chance = 0.125
 		lines := strings.Split((&Report{Name: "cells", Score: s}).Summary("run"), "\n")
 		if !strings.HasSuffix(lines[1], "by a noisy count; a constant answer gives 12.5 % if the classes are equally large, and more otherwise") || strings.Contains(lines[2], "That is poor") != poor {
@@ -24,14 +26,14 @@ func TestAccuracyOnSyntheticImagesIsNoResult(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, text := range []string{r.Summary("run"), string(page)} {
-		if !strings.Contains(strings.ToLower(text), "nothing was measured") || strings.Contains(text, percent(r.Classifiers[0].HeldOut.Right)) {
+		if !strings.Contains(strings.ToLower(text), "nothing was measured") || strings.Contains(text, section.Percent(r.Classifiers[0].HeldOut.Right)) {
 			t.Error(text)
 		}
 	}
 }
 
 func TestTheReportNamesAShortPhase(t *testing.T) {
-	r := &Report{Score: NewScore(50, 50, 1), EndedShort: []ShortPhase{{"mixture", 6, 11}}}
+	r := &Report{Score: section.NewScore(50, 50, 1), EndedShort: []ShortPhase{{"mixture", 6, 11}}}
 	r.Score.Chance = 0.5
 	page, err := r.HTML(nil, nil)
 	if err != nil {
@@ -50,7 +52,7 @@ func TestAdviceNamesWhatIsFreeFirst(t *testing.T) {
 		"dploda retrain --run run/a --epochs 22": {TrainedImages: 18_000, Epochs: 1},
 		"the images are the likely cause":        {TrainedImages: 18_000, Epochs: 20, Fit: new(0.99)},
 	} {
-		r := &Report{Score: NewScore(50, 50, 1), SyntheticImages: c.TrainedImages / 9 * 10, Classifiers: []*Classifier{&c}}
+		r := &Report{Score: section.NewScore(50, 50, 1), SyntheticImages: c.TrainedImages / 9 * 10, Classifiers: []*Classifier{&c}}
 		r.Score.Chance = 0.5
 		text := r.Summary("run/a")
 		if free, costly := strings.Index(text, want), strings.Index(text, "costs ε again"); free < 0 || costly < free {
@@ -64,7 +66,7 @@ func TestAdviceNamesWhatIsFreeFirst(t *testing.T) {
 
 func TestRetrainingIsAdvisedWithItsTime(t *testing.T) {
 	for speed, want := range map[float64]string{0.55: "about 10 hours", 20: "about 17 minutes", 0: "10 times as long"} {
-		r := &Report{Score: NewScore(50, 50, 1), SyntheticImages: 2000, SamplesPerSec: speed, Classifiers: []*Classifier{{TrainedImages: 1800, Epochs: 80}}}
+		r := &Report{Score: section.NewScore(50, 50, 1), SyntheticImages: 2000, SamplesPerSec: speed, Classifiers: []*Classifier{{TrainedImages: 1800, Epochs: 80}}}
 		if r.Score.Chance = 0.5; !strings.Contains(r.Advice(), want) {
 			t.Errorf("want %q in: %s", want, r.Advice())
 		}
@@ -73,7 +75,7 @@ func TestRetrainingIsAdvisedWithItsTime(t *testing.T) {
 
 func TestAnAccuracyClearOfTheMajorityShowsLearning(t *testing.T) {
 	for right, doubted := range map[float64]bool{100: false, 80: true, 62: true} {
-		s := NewScore(right, 100-right, 10)
+		s := section.NewScore(right, 100-right, 10)
 		s.ByClass = &ScoreByClass{Measured: 1, MajorityAccuracy: new(0.62), Classes: make([]NoisyRecall, 2)}
 		if strings.Contains(s.Advice(), "does not show") != doubted {
 			t.Errorf("%s: %q", s.Sentence(), s.Advice())

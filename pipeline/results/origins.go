@@ -7,13 +7,6 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
-// Where an image comes from, as samples.npz and images/origins.csv say it.
-const (
-	OriginDrawn     = "drawn"     // by the network
-	OriginDistilled = "distilled" // painted from a released cluster mean
-	OriginPublic    = "public"    // a real image of the base's public set
-)
-
 // Origins counts the images of a set by where they come from.
 type Origins struct{ Drawn, Distilled, Public int }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/display/charts"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 
@@ -40,12 +41,12 @@ var pageTemplate = template.Must(template.New(PageFile).Funcs(template.FuncMap{
 	"upTo":    privacy.UpTo,
 	"power":   Power,
 	"rate":    terminal.Rate,
-	"percent": percent,
+	"percent": section.Percent,
 	"percentOf": func(share *float64) string {
 		if share == nil {
 			return "-"
 		}
-		return percent(*share)
+		return section.Percent(*share)
 	},
 }).Parse(pageText))
 
@@ -63,8 +64,6 @@ func Power(x float64) string {
 	}
 	return digits + " · 10" + raised
 }
-
-func percent(share float64) string { return fmt.Sprintf("%.1f %%", 100*share) }
 
 // page is report.html: report.json and privacy.json for people. It adds no figure
 // of its own.
@@ -150,11 +149,11 @@ func (p page) Usefulness() string {
 	case p.Segmentation != nil && p.Segmentation.Dice != nil:
 		return fmt.Sprintf("Dice %v on real images", p.Segmentation.Dice)
 	case s != nil && s.Balanced():
-		return percent(*s.ByClass.BalancedAccuracy) + " balanced accuracy on real images"
+		return section.Percent(*s.ByClass.BalancedAccuracy) + " balanced accuracy on real images"
 	case s != nil && s.Accuracy != nil:
-		return percent(*s.Accuracy) + " accuracy on real images"
+		return section.Percent(*s.Accuracy) + " accuracy on real images"
 	case p.ClassifierAccuracy != nil:
-		return percent(*p.ClassifierAccuracy) + " accuracy on real images"
+		return section.Percent(*p.ClassifierAccuracy) + " accuracy on real images"
 	case p.Labels.Measured():
 		return p.Labels.Headline()
 	}

@@ -8,7 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/display/charts"
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 
@@ -23,7 +25,7 @@ func hostileReport(t *testing.T, public bool) (*Report, *privacy.Statement) {
 	for i := range labels {
 		labels[i], predicted[i] = uint16(i), i/2
 	}
-	scores := NewScores(labelled(t, hostile, labels...), predicted, hostile)
+	scores := section.NewScores(labelled(t, hostile, labels...), predicted, hostile)
 	accuracy, epsilon := 0.625, 1.5
 	r := &Report{
 		Name: "cats", EpsilonBudget: 10, Delta: 1e-5, SyntheticImages: 8, BaselineImages: 4, Device: hostile[0], Base: hostile[1],
@@ -42,7 +44,7 @@ func hostileReport(t *testing.T, public bool) (*Report, *privacy.Statement) {
 		r.RealAccuracy, r.BaseAccuracy, r.PublicOnlyAccuracy, r.NearestCentroidAccuracy = &accuracy, &accuracy, &accuracy, &accuracy
 		r.Prototypes.Accuracy, r.Prototypes.AdapterAccuracy, r.Prototypes.BothAccuracy = &accuracy, &accuracy, &accuracy
 	} else {
-		r.Score = NewScore(5, 3, 1)
+		r.Score = section.NewScore(5, 3, 1)
 		r.Score.ByClass = &ScoreByClass{Majority: hostile[0], MajorityAccuracy: &accuracy}
 		for _, name := range hostile {
 			r.Score.ByClass.Classes = append(r.Score.ByClass.Classes, NoisyRecall{Name: name})
@@ -229,4 +231,14 @@ func TestPower(t *testing.T) {
 			t.Errorf("%g is written %s, want %s", x, got, want)
 		}
 	}
+}
+
+// labelled are n one-pixel images with the given labels.
+func labelled(t *testing.T, classes []string, labels ...uint16) *dataset.Memory {
+	t.Helper()
+	d, err := dataset.NewMemory(1, 1, 1, classes, make([]uint8, len(labels)), labels)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d
 }

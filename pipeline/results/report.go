@@ -12,6 +12,7 @@ import (
 
 	"github.com/dploda/dploda/internal/display/charts"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 
@@ -28,8 +29,7 @@ type Report struct {
 	Delta         float64  `json:"delta"`
 
 	// Parts are the private phases, in their order; none in test mode.
-	Parts []Part `json:"parts,omitempty"`
-	// History exists since release 0.5.0.
+	Parts   []Part   `json:"parts,omitempty"`
 	History *History `json:"history,omitempty"`
 
 	// Direct says that the run trained a classifier on the images themselves, and made none.
@@ -128,44 +128,11 @@ func (r *Report) SumOfParts() (sum float64) {
 	return sum
 }
 
-// Phase is what a private phase says of itself.
-type Phase struct {
-	Summary      string      `json:"summary"`
-	EpsilonAlone *float64    `json:"epsilon_alone"`
-	Ablations    []*Ablation `json:"ablations,omitempty"` // on data declared public
-}
-
 // ShortPhase is a phase whose charges were used up by crashes or a restore.
 type ShortPhase struct {
 	Phase   string `json:"phase"`
 	Steps   int    `json:"steps"` // released
 	Planned int    `json:"steps_planned"`
-}
-
-// Ablation is the accuracy of the first classifier with another training set than the run's.
-type Ablation struct {
-	TrainedOn string   `json:"trained_on"`
-	Meaning   string   `json:"meaning"`
-	Accuracy  *float64 `json:"accuracy"`
-}
-
-// Classifier is one classifier trained on the synthetic images alone.
-type Classifier struct {
-	Name          string `json:"name"`    // as in evaluate.classifiers
-	Network       string `json:"network"` // in words
-	Parameters    int    `json:"parameters"`
-	TrainedImages int    `json:"trained_images"`
-	Epochs        int    `json:"epochs"`
-	// ChosenEpoch, from 1, is the one whose weights were taken: the best on the
-	// held-out synthetic images or, by evaluate.choose, the last.
-	ChosenEpoch int `json:"chosen_epoch"`
-	// Fit is its accuracy on up to 1,000 of the images that it was trained on. It exists since release 0.5.0.
-	Fit *float64 `json:"fit,omitempty"`
-	// HeldOut is on the synthetic images that it was not trained on: a figure of
-	// released images alone, which tells how well they agree with themselves.
-	HeldOut *Scores `json:"held_out_synthetic,omitempty"`
-	// Test is on real held-out images, for data declared public only.
-	Test *Scores `json:"test_real,omitempty"`
 }
 
 // Frechet is a squared Fréchet distance, as FID is, in the features of a
@@ -180,22 +147,6 @@ type Frechet struct {
 	Features        string  `json:"features"`
 	FeaturesHash    string  `json:"features_sha256"` // of the file
 	Dimensions      int     `json:"dimensions"`
-}
-
-// Prototypes shows the private prototypes apart from DP-LoDA.
-//
-// Deprecated: new runs have the mixture and the guide, which report in [Report.Phases].
-type Prototypes struct {
-	// EpsilonAlone is what the prototypes would cost by themselves.
-	EpsilonAlone *float64 `json:"epsilon_alone"`
-	// The ablation, each of BaselineImages images: sampled with the prototypes and
-	// no gradient step, by the fine-tuned adapter without its prototypes, and with
-	// both, as the run samples.
-	Accuracy        *float64 `json:"accuracy,omitempty"`
-	AdapterAccuracy *float64 `json:"adapter_alone_accuracy,omitempty"`
-	BothAccuracy    *float64 `json:"both_accuracy,omitempty"`
-	Clusters        int      `json:"clusters"`
-	Rounds          int      `json:"rounds"`
 }
 
 // JSON is the report as indented JSON.
@@ -240,16 +191,14 @@ func (r *Report) Training() string {
 
 // Summary is the report for a terminal.
 func (r *Report) Summary(runDir string) string {
-	return r.SharedSummary(runDir) + fmt.Sprintf(summaryLine, "keep to yourself", runDir+"/private")
+	return r.SharedSummary(runDir) + fmt.Sprintf(section.SummaryLine, "keep to yourself", runDir+"/private")
 }
-
-const summaryLine = "  %-26s %s\n"
 
 // SharedSummary is Summary for a folder that holds share/ alone, as fetched from a cluster.
 func (r *Report) SharedSummary(runDir string) string {
 	var b strings.Builder
 	line := func(label, format string, args ...any) {
-		fmt.Fprintf(&b, summaryLine, label, fmt.Sprintf(format, args...))
+		fmt.Fprintf(&b, section.SummaryLine, label, fmt.Sprintf(format, args...))
 	}
 	accuracy := func(label string, a *float64) {
 		if a != nil {
@@ -278,7 +227,7 @@ func (r *Report) SharedSummary(runDir string) string {
 	for _, p := range r.EndedShort {
 		line("ended short", "%d of %d steps of phase %s", p.Steps, p.Planned, p.Phase)
 	}
-	if r.StepsPlanned != 0 && r.EndedShort == nil { // a report of an earlier release
+	if r.StepsPlanned != 0 && r.EndedShort == nil { // a stored report may not name the phase
 		line("ended short", "%d of %d steps", r.Steps, r.StepsPlanned)
 	}
 	accuracy("classifier accuracy", r.ClassifierAccuracy)

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"math"
 
-	"github.com/dploda/dploda/pipeline/results"
+	"github.com/dploda/dploda/internal/section"
 )
 
 // A count of units, with the variance of its privacy noise.
@@ -113,7 +113,7 @@ func (m mannWhitney) reaches(auc float64) bool {
 func (m mannWhitney) below(auc float64) bool { return m.significant(auc, 0, auc-1) }
 
 // auc is nil unless the number of pairs stands clear of its error.
-func (m mannWhitney) auc() *results.AUC {
+func (m mannWhitney) auc() *section.AUC {
 	if !m.significant(1, 1, 1) {
 		return nil
 	}
@@ -122,5 +122,5 @@ func (m mannWhitney) auc() *results.AUC {
 	auc := min(max(ordered/pairs, 0), 1)
 	_, standardError := m.sum(-auc, 0.5-auc, 1-auc)
 	// An uncertain denominator widens the error, as it does Fieller's interval of two standard errors.
-	return &results.AUC{Value: auc, Error: standardError / math.Sqrt(pairs*pairs-4*pairsError*pairsError)}
+	return &section.AUC{Value: auc, Error: standardError / math.Sqrt(pairs*pairs-4*pairsError*pairsError)}
 }

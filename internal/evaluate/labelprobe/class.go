@@ -3,16 +3,16 @@ package labelprobe
 import (
 	"math"
 
-	"github.com/dploda/dploda/pipeline/results"
+	"github.com/dploda/dploda/internal/section"
 )
 
 // ClassRow judges the class by the classifier's exact scores if there are any, and else by its noisy ones.
-func ClassRow(name string, exact *results.Scores, noisy *results.Score) results.Label {
-	row := results.Label{Name: name, Class: true, Verdict: results.NotMeasured}
+func ClassRow(name string, exact *section.Scores, noisy *section.Score) section.Label {
+	row := section.Label{Name: name, Class: true, Verdict: section.NotMeasured}
 	if exact != nil {
-		var recalls []results.NoisyRecall
+		var recalls []section.NoisyRecall
 		for _, c := range exact.Classes {
-			recalls = append(recalls, results.NoisyRecall{Units: float64(c.Images), Recall: c.Recall})
+			recalls = append(recalls, section.NoisyRecall{Units: float64(c.Images), Recall: c.Recall})
 		}
 		row.Verdict = classVerdict(recalls, false)
 	} else if noisy != nil && noisy.ByClass != nil {
@@ -22,7 +22,7 @@ func ClassRow(name string, exact *results.Scores, noisy *results.Score) results.
 }
 
 // classVerdict applies the attributes' thresholds to the balanced accuracy, scaled so that guessing gives 0.5.
-func classVerdict(classes []results.NoisyRecall, withSampling bool) results.Verdict {
+func classVerdict(classes []section.NoisyRecall, withSampling bool) section.Verdict {
 	var n, recalls, variance float64
 	for _, c := range classes {
 		if c.Recall != nil {
@@ -34,14 +34,14 @@ func classVerdict(classes []results.NoisyRecall, withSampling bool) results.Verd
 		}
 	}
 	if n < 2 {
-		return results.TooFewUnits
+		return section.TooFewUnits
 	}
 	auc, margin := chance+(recalls-1)/(n-1)/2, significance*math.Sqrt(variance)/(n-1)/2
 	switch {
 	case auc >= negligible && auc-margin > chance:
-		return results.Carried
+		return section.Carried
 	case auc+margin < weak && int(n) == len(classes): // else the right answers may be in the other classes
-		return results.NotCarried
+		return section.NotCarried
 	}
-	return results.TooFewUnits
+	return section.TooFewUnits
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/pipeline/results"
+	"github.com/dploda/dploda/internal/section"
 )
 
 // The AUCs that divide the verdicts.
@@ -21,7 +21,7 @@ const (
 const determined, related = 0.1, 0.8
 
 // Measure is Estimate without noise, and by images. Its result is as private as they are.
-func (p *Probe) Measure(ctx context.Context, images dataset.Dataset, row func(image int) attributes.Row) (results.Labels, error) {
+func (p *Probe) Measure(ctx context.Context, images dataset.Dataset, row func(image int) attributes.Row) (section.Labels, error) {
 	histograms := make([]float32, p.Dim())
 	for i := 0; i < images.Len() && ctx.Err() == nil; i++ {
 		p.Add(histograms, 1, images.Image(i), images.Label(i), row(i))
@@ -34,7 +34,7 @@ func (p *Probe) Measure(ctx context.Context, images dataset.Dataset, row func(im
 }
 
 // Estimate judges each attribute by histograms that Add made with this norm, and that have noise of sigma.
-func (p *Probe) Estimate(histograms []float64, norm, sigma float64) (labels results.Labels) {
+func (p *Probe) Estimate(histograms []float64, norm, sigma float64) (labels section.Labels) {
 	counts, sizes := make([]count, len(histograms)), make([]float64, p.Classes)
 	for k := range p.Classes {
 		for t := range p.targets {
@@ -85,8 +85,8 @@ func (p *Probe) strata(target int, counts []count, sizes []float64) (classes []s
 }
 
 // judge gives a label its verdict. It was learned if the probe found it in the synthetic images.
-func judge(name string, within, between mannWhitney, learned bool) results.Label {
-	l := results.Label{Name: name, Verdict: results.TooFewUnits, ByClass: between.auc()}
+func judge(name string, within, between mannWhitney, learned bool) section.Label {
+	l := section.Label{Name: name, Verdict: section.TooFewUnits, ByClass: between.auc()}
 	if learned {
 		l.AUC = within.auc()
 	}
@@ -94,11 +94,11 @@ func judge(name string, within, between mannWhitney, learned bool) results.Label
 	unexplained, variance := within.labelVariance(), between.labelVariance()
 	switch {
 	case learned && within.reaches(negligible) && within.aboveChance():
-		l.Verdict = results.Carried
+		l.Verdict = section.Carried
 	case unexplained < determined*variance, absent && (unexplained < related*variance || between.above(weak)):
-		l.Verdict = results.FollowsClass
+		l.Verdict = section.FollowsClass
 	case absent:
-		l.Verdict = results.NotCarried
+		l.Verdict = section.NotCarried
 	}
 	return l
 }

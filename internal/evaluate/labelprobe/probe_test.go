@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/pipeline/results"
+	"github.com/dploda/dploda/internal/section"
 )
 
 func must(t testing.TB, err error) {
@@ -72,8 +72,8 @@ func TestVerdictsTellLabelsApart(t *testing.T) {
 	images, row := collection(t, 1600, false)
 	labels, err := fitted(t, 300).Measure(t.Context(), images, row)
 	must(t, err)
-	for j, want := range []results.Verdict{
-		results.Carried, results.Carried, results.NotCarried, results.FollowsClass, results.FollowsClass, results.TooFewUnits, results.NotCarried, results.NotCarried,
+	for j, want := range []section.Verdict{
+		section.Carried, section.Carried, section.NotCarried, section.FollowsClass, section.FollowsClass, section.TooFewUnits, section.NotCarried, section.NotCarried,
 	} {
 		if l := labels[j]; l.Verdict != want {
 			t.Errorf("%s: %s; want %s", l.Name, l.Sentence(), want)
@@ -102,7 +102,7 @@ func TestAnImageStaysWithinItsNorm(t *testing.T) {
 
 // simulate releases histograms of a finding whose scores are normal, with an effect within the
 // classes. Both the finding's frequency and a shift of the scores grow with the class.
-func simulate(random *rand.Rand, units int, effect, shift, sigma float64) results.Label {
+func simulate(random *rand.Rand, units int, effect, shift, sigma float64) section.Label {
 	p := &Probe{
 		Spec: Spec{Schema: attributes.Schema{yesNo("")}, Classes: 2}, targets: []target{{0, 1}},
 		weights: slices.Repeat([]float32{1}, dimensions), frequencies: []float32{0.1, 0.3}, norms: []float32{1, 1},
@@ -128,17 +128,17 @@ func TestNoiseRarelyGivesAFalseVerdict(t *testing.T) {
 			praised, skewed, blamed, squares := 0, 0, 0, 0.
 			for range trials {
 				l := simulate(random, units, 0, -0.5, sigma)
-				if l.Verdict == results.Carried {
+				if l.Verdict == section.Carried {
 					praised++
 				}
 				if l.AUC != nil {
 					squares += math.Pow((l.AUC.Value-chance)/l.AUC.Error, 2)
 				}
-				if simulate(random, units, 0, -3, sigma).Verdict == results.Carried { // nearly all are tied, which skews the ranks
+				if simulate(random, units, 0, -3, sigma).Verdict == section.Carried { // nearly all are tied, which skews the ranks
 					skewed++
 				}
 				for _, shift := range []float64{-0.5, 6} { // the AUC is 0.64; the second leaves only ties
-					if simulate(random, units, 0.5, shift, sigma).Verdict == results.NotCarried {
+					if simulate(random, units, 0.5, shift, sigma).Verdict == section.NotCarried {
 						blamed++
 					}
 				}
@@ -183,10 +183,10 @@ func BenchmarkFit(b *testing.B) {
 }
 
 func TestTheClassGetsAVerdict(t *testing.T) {
-	for want, c := range map[results.Verdict]results.ClassScore{
-		results.Carried: {Images: 100, Recall: new(0.7)}, results.NotCarried: {Images: 500, Recall: new(0.5)}, results.TooFewUnits: {Images: 10, Recall: new(0.7)},
+	for want, c := range map[section.Verdict]section.ClassScore{
+		section.Carried: {Images: 100, Recall: new(0.7)}, section.NotCarried: {Images: 500, Recall: new(0.5)}, section.TooFewUnits: {Images: 10, Recall: new(0.7)},
 	} {
-		if got := ClassRow("", &results.Scores{Classes: []results.ClassScore{c, c}}, nil).Verdict; got != want {
+		if got := ClassRow("", &section.Scores{Classes: []section.ClassScore{c, c}}, nil).Verdict; got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
 	}

@@ -6,11 +6,11 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/regions"
-	"github.com/dploda/dploda/pipeline/results"
+	"github.com/dploda/dploda/internal/section"
 )
 
 // Measure tests the segmenter without noise.
-func (s *Segmenter) Measure(ctx context.Context, images dataset.Dataset, annotation func(image int) regions.Annotation, units [][]uint32) (*results.Segmentation, error) {
+func (s *Segmenter) Measure(ctx context.Context, images dataset.Dataset, annotation func(image int) regions.Annotation, units [][]uint32) (*section.Segmentation, error) {
 	vectors, err := s.Vectors(ctx, images, annotation, units)
 	sum := make([]float64, s.Dim())
 	for _, v := range vectors {
@@ -22,19 +22,19 @@ func (s *Segmenter) Measure(ctx context.Context, images dataset.Dataset, annotat
 }
 
 // Estimate reads a sum of units' vectors, each of whose values has noise of sigma.
-func (s Spec) Estimate(sum []float64, sigma float64) *results.Segmentation {
+func (s Spec) Estimate(sum []float64, sigma float64) *section.Segmentation {
 	pooled, fixed, kinds := s.norms()
-	r := &results.Segmentation{Dice: dice(sum, pooled, sigma), Fixed: dice(sum[moments:], fixed, sigma)}
+	r := &section.Segmentation{Dice: dice(sum, pooled, sigma), Fixed: dice(sum[moments:], fixed, sigma)}
 	for k := range s.Dim()/moments - 2 {
-		r.Kinds = append(r.Kinds, results.KindDice{Name: s.Kinds[k], Dice: dice(sum[(2+k)*moments:], kinds, sigma)})
+		r.Kinds = append(r.Kinds, section.KindDice{Name: s.Kinds[k], Dice: dice(sum[(2+k)*moments:], kinds, sigma)})
 	}
 	r.Verdict = verdict(r.Dice, r.Fixed)
 	return r
 }
 
 // dice is nil where the number of units does not stand clear of the noise.
-func dice(sum []float64, norm float32, sigma float64) *results.Dice {
-	units, score := (sum[hit]+sum[miss])/float64(norm), results.NewScore(sum[hit], sum[miss], sigma)
+func dice(sum []float64, norm float32, sigma float64) *section.Dice {
+	units, score := (sum[hit]+sum[miss])/float64(norm), section.NewScore(sum[hit], sum[miss], sigma)
 	if units <= 0 || score.Accuracy == nil {
 		return nil
 	}
@@ -42,7 +42,7 @@ func dice(sum []float64, norm float32, sigma float64) *results.Dice {
 	d, within := *score.Accuracy, max(sum[spread]-sigma, 0)/spreadWeight/(sum[hit]+sum[miss])
 	const prior = 2 // units of the largest variance, since a few may agree by chance
 	variance := (units*max(d*(1-d)-within, 0) + prior/4.0) / (units + prior)
-	return &results.Dice{Value: d, Error: math.Sqrt(score.Error*score.Error + variance/(units+1))}
+	return &section.Dice{Value: d, Error: math.Sqrt(score.Error*score.Error + variance/(units+1))}
 }
 
 const (
@@ -61,16 +61,16 @@ func (s Spec) UnitsNeeded(sigma float64) float64 {
 }
 
 // verdict takes the two errors for independent. They mostly go together, which makes it cautious.
-func verdict(learned, fixed *results.Dice) results.Verdict {
+func verdict(learned, fixed *section.Dice) section.Verdict {
 	const leastGain, smallGain = 0.02, 0.1
 	if learned == nil || fixed == nil {
-		return results.TooFewUnits
+		return section.TooFewUnits
 	}
 	switch gain, margin := learned.Value-fixed.Value, clearly*math.Hypot(learned.Error, fixed.Error); {
 	case gain > max(margin, leastGain):
-		return results.BeatsFixedMask
+		return section.BeatsFixedMask
 	case gain+margin < smallGain:
-		return results.LikeFixedMask
+		return section.LikeFixedMask
 	}
-	return results.TooFewUnits
+	return section.TooFewUnits
 }

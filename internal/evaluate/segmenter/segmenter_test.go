@@ -13,7 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/regions"
-	"github.com/dploda/dploda/pipeline/results"
+	"github.com/dploda/dploda/internal/section"
 )
 
 const height, width = 24, 32
@@ -70,14 +70,14 @@ func faithful(t *testing.T) []byte {
 
 func TestShuffledMasksScoreLow(t *testing.T) {
 	images, annotation := discs(600, 0)
-	measure := func(file []byte) *results.Segmentation {
+	measure := func(file []byte) *section.Segmentation {
 		return must(must(small.Open(file, 2)).Measure(t.Context(), images, annotation, inUnits(600, 1)))
 	}
-	if r := measure(faithful(t)); r.Verdict != results.BeatsFixedMask || r.Dice.Value < 0.8 || r.Kinds[0].Dice.Value < 0.8 || r.Kinds[1].Dice.Value < 0.8 || r.Fixed.Value > 0.15 || r.Fixed.Value < 0.04 {
+	if r := measure(faithful(t)); r.Verdict != section.BeatsFixedMask || r.Dice.Value < 0.8 || r.Kinds[0].Dice.Value < 0.8 || r.Kinds[1].Dice.Value < 0.8 || r.Fixed.Value > 0.15 || r.Fixed.Value < 0.04 {
 		t.Errorf("matching masks:\n%s", r.Text())
 	}
 	// Among as few as 40 pairs, enough masks can meet their disc by chance to teach something.
-	if r := measure(fit(t, 100, 1)); r.Verdict != results.LikeFixedMask || r.Dice.Value > 0.15 {
+	if r := measure(fit(t, 100, 1)); r.Verdict != section.LikeFixedMask || r.Dice.Value > 0.15 {
 		t.Errorf("shuffled masks:\n%s", r.Text())
 	}
 }
@@ -116,7 +116,7 @@ func TestAUnitsDiceIsPooledOverItsImages(t *testing.T) {
 	r := must(s.Measure(t.Context(), images, annotation, inUnits(9, 9)))
 	got := []float64{r.Dice.Value, r.Kinds[0].Dice.Value, r.Kinds[1].Dice.Value}
 	want := []float64{2 * (shared[1] + shared[2]) / (sizes[1] + sizes[2]), 2 * shared[1] / sizes[1], 2 * shared[2] / sizes[2]}
-	if want[0] == 0 || r.Verdict != results.TooFewUnits || !slices.EqualFunc(got, want, func(a, b float64) bool { return math.Abs(a-b) < 1e-6 }) {
+	if want[0] == 0 || r.Verdict != section.TooFewUnits || !slices.EqualFunc(got, want, func(a, b float64) bool { return math.Abs(a-b) < 1e-6 }) {
 		t.Errorf("%s: got %v, want %v", r.Verdict, got, want)
 	}
 }
@@ -142,8 +142,8 @@ func TestErrorsCoverNoiseAndSampling(t *testing.T) {
 	const trials, fixed = 2000, 0.4
 	s, random := Spec{make([]string, 1), small.Shape}.empty(0), rand.New(rand.NewPCG(1, 2))
 	s.typical = []float32{1, 1}
-	simulate := func(units int, learned, sigma float64) (verdicts map[results.Verdict]float64, deviation float64) {
-		verdicts = map[results.Verdict]float64{}
+	simulate := func(units int, learned, sigma float64) (verdicts map[section.Verdict]float64, deviation float64) {
+		verdicts = map[section.Verdict]float64{}
 		draw := func(mean float64) overlap { return overlap{int(5000 * (mean + 0.8*(random.Float64()-0.5))), 10_000} }
 		for range trials {
 			sum := make([]float64, s.Dim())
@@ -169,7 +169,7 @@ func TestErrorsCoverNoiseAndSampling(t *testing.T) {
 		better, _ := simulate(2*needed, fixed+ClearGain, sigma)
 		few, _ := simulate(needed/8, fixed+ClearGain, sigma)
 		t.Logf("σ %v, %d units: errors are %.2f of those stated; without a gain %v, with one on twice the units %v, and on an eighth %v", sigma, needed, deviation, same, better, few)
-		if deviation > 1.1 || deviation < 0.75 || same[results.BeatsFixedMask] > 0.02 || better[results.BeatsFixedMask] < 0.8 || few[results.TooFewUnits] < 0.97 {
+		if deviation > 1.1 || deviation < 0.75 || same[section.BeatsFixedMask] > 0.02 || better[section.BeatsFixedMask] < 0.8 || few[section.TooFewUnits] < 0.97 {
 			t.Fail()
 		}
 	}

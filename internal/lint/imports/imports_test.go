@@ -30,7 +30,7 @@ var groups = map[string][]string{
 	"RUN": {
 		"pipeline", "internal/compare", "internal/crew", "internal/demo", "internal/evaluate", "internal/inputs", "internal/inspect",
 		"internal/method", "internal/parts", "internal/phase", "internal/pretraining", "internal/public", "internal/report", "internal/runner",
-		"internal/runplan", "internal/sampler", "internal/setup", "internal/statedir", "internal/statistics", "internal/stored",
+		"internal/runplan", "internal/sampler", "internal/section", "internal/setup", "internal/statedir", "internal/statistics", "internal/stored",
 		"internal/watch",
 	},
 }
@@ -158,16 +158,17 @@ var layers = map[string][]string{
 	"internal/watch":    {},
 	"internal/inputs":   {"internal/data", "internal/stored/misread", "internal/drawn", "internal/attributes", "internal/regions", "internal/storage/tags", "internal/display/owner", "dataset", "internal/config", "internal/storage/disk", "internal/display/terminal"},
 	"pipeline/privacy":  {"dp", "internal/storage/disk", "internal/display/terminal"}, // a function of the ledger
-	"pipeline/results":  {"pipeline/privacy", "MODELS", "internal/display/charts", "internal/config", "internal/regions", "internal/storage/disk", "internal/format/images", "internal/display/terminal"},
+	"internal/section":  {"internal/nn/classifier", "internal/display/terminal"},
+	"pipeline/results":  {"internal/section", "internal/sampler", "pipeline/privacy", "MODELS", "internal/display/charts", "internal/config", "internal/regions", "internal/storage/disk", "internal/format/images", "internal/display/terminal"},
 	"internal/crew":     {"COORDINATOR", "WORKERS", "dp/plan", "LIBRARIES"},                   // workers; not of what
 	"internal/statedir": {"pipeline/privacy", "COORDINATOR", "checkpoint", "dp", "LIBRARIES"}, // no model
 	// A phase describes its releases; the run alone has the ledger, the noise and the fleet.
-	"internal/phase":               {"internal/statistics", "pipeline/privacy", "pipeline/results", "internal/sampler", "internal/pretraining", "internal/watch", "dp/plan", "dp/clip", "dp/account", "dp/domain", "internal/audit", "COORDINATOR", "WORKERS", "MODELS", "checkpoint", "dataset", "LIBRARIES"},
+	"internal/phase":               {"internal/statistics", "pipeline/privacy", "internal/section", "internal/sampler", "internal/pretraining", "internal/watch", "dp/plan", "dp/clip", "dp/account", "dp/domain", "internal/audit", "COORDINATOR", "WORKERS", "MODELS", "checkpoint", "dataset", "LIBRARIES"},
 	"internal/statistics":          {"internal/sampler", "MODELS", "LIBRARIES"},                                                                                                                                      // of one image; no units, no sums
-	"internal/evaluate/labelprobe": {"internal/phase", "pipeline/results", "internal/nn/draws", "dataset", "internal/attributes", "internal/regions", "internal/device", "internal/numeric", "internal/safetensors"}, // not the encoder
-	"internal/evaluate/segmenter":  {"internal/phase", "pipeline/results", "internal/nn/batch", "internal/nn/draws", "dataset", "internal/regions", "internal/device", "internal/numeric", "internal/safetensors"},   // nor here
-	"internal/stored":              {"internal/method/guide", "internal/method/mixture", "internal/phase/effects", "internal/statistics", "internal/sampler", "pipeline/results", "MODELS", "dataset", "LIBRARIES"},
-	"internal/method":              {"internal/evaluate/labelprobe", "internal/evaluate/segmenter", "internal/phase", "internal/statistics", "pipeline/privacy", "pipeline/results", "internal/sampler", "internal/pretraining", "internal/watch", "dp/plan", "dp/clip", "dp/account", "dp/domain", "internal/audit", "COORDINATOR", "WORKERS", "MODELS", "checkpoint", "dataset", "LIBRARIES"},
+	"internal/evaluate/labelprobe": {"internal/phase", "internal/section", "internal/nn/draws", "dataset", "internal/attributes", "internal/regions", "internal/device", "internal/numeric", "internal/safetensors"}, // not the encoder
+	"internal/evaluate/segmenter":  {"internal/phase", "internal/section", "internal/nn/batch", "internal/nn/draws", "dataset", "internal/regions", "internal/device", "internal/numeric", "internal/safetensors"},   // nor here
+	"internal/stored":              {"internal/method/guide", "internal/method/mixture", "internal/phase/effects", "internal/statistics", "internal/sampler", "MODELS", "dataset", "LIBRARIES"},
+	"internal/method":              {"internal/evaluate/labelprobe", "internal/evaluate/segmenter", "internal/phase", "internal/statistics", "pipeline/privacy", "internal/section", "internal/sampler", "internal/pretraining", "internal/watch", "dp/plan", "dp/clip", "dp/account", "dp/domain", "internal/audit", "COORDINATOR", "WORKERS", "MODELS", "checkpoint", "dataset", "LIBRARIES"},
 	// What is known before a run: no private image, no ledger's file, no noise.
 	"internal/runplan":           {"internal/stored", "internal/method", "internal/phase", "internal/inputs", "pipeline/privacy", "internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "WORKERS", "MODELS", "dataset", "LIBRARIES"},
 	"internal/setup/forecast":    {"RUN", "internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "MODELS", "dataset", "LIBRARIES"},
@@ -183,11 +184,11 @@ var layers = map[string][]string{
 	"internal/setup/preflight":   {"internal/setup/forecast", "internal/runplan", "dp/plan", "dataset", "LIBRARIES"},
 	"internal/runner/trial":      {},
 	"internal/parts":             {"internal/sampler", "internal/watch", "checkpoint", "dataset", "internal/format"},
-	"internal/evaluate":          {"internal/parts", "internal/phase", "pipeline/results", "MODELS", "dataset", "LIBRARIES"},
+	"internal/evaluate":          {"internal/section", "internal/parts", "internal/phase", "pipeline/results", "MODELS", "dataset", "LIBRARIES"},
 	"internal/report":            {"RUN", "pipeline/privacy", "pipeline/results", "internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "MODELS", "dataset", "LIBRARIES"},
 	"internal/report/metrics":    {"internal/phase/dpsgd", "pipeline/results", "LIBRARIES"},
 	// Released values: no ledger and no noise.
-	"internal/sampler":  {"pipeline/results", "MODELS", "internal/task", "dataset", "LIBRARIES"},
+	"internal/sampler":  {"MODELS", "internal/task", "dataset", "LIBRARIES"},
 	"pipeline/sampling": {"internal/stored", "internal/parts", "internal/public", "internal/sampler", "internal/runplan", "pipeline/results", "internal/watch", "MODELS", "internal/task", "checkpoint", "dataset", "LIBRARIES"},
 	// What people see of a run, which it cannot change.
 	"internal/report/page": {"pipeline/privacy", "pipeline/results", "internal/watch", "dp/ledger", "dataset", "LIBRARIES"},

@@ -553,7 +553,7 @@ var fields = map[string]map[string]string{
 		"ChargesLost int":    counter,
 		"Restores int":       counter,
 	},
-	"pipeline/results.Classifier": {
+	"internal/section.Classifier": {
 		"Name string":       setting,
 		"Network string":    setting,
 		"Parameters int":    setting,
@@ -572,28 +572,28 @@ var fields = map[string]map[string]string{
 		"Clusters int":             setting,
 		"Rounds int":               setting,
 	},
-	"pipeline/results.Label": {
+	"internal/section.Label": {
 		"Name string":     setting,
 		"Class bool":      setting,
 		"Verdict Verdict": "of the synthetic images, and of released counts or images declared public",
 		"AUC *AUC":        "a results.AUC",
 		"ByClass *AUC":    "a results.AUC",
 	},
-	"pipeline/results.Segmentation": {
+	"internal/section.Segmentation": {
 		"Verdict Verdict":  "of released sums, or of images declared public",
 		"Dice *Dice":       "a results.Dice",
 		"Fixed *Dice":      "a results.Dice",
 		"Kinds []KindDice": "a kind's name and a results.Dice each",
 	},
-	"pipeline/results.Dice": {
+	"internal/section.Dice": {
 		"Value float64": "of released sums, or of images declared public",
 		"Error float64": "of released sums, or of images declared public",
 	},
-	"pipeline/results.AUC": {
+	"internal/section.AUC": {
 		"Value float64": "of released counts, or of images declared public",
 		"Error float64": "of released counts, or of images declared public",
 	},
-	"pipeline/results.ScoreByClass": {
+	"internal/section.ScoreByClass": {
 		"BalancedAccuracy *float64": released,
 		"Error float64":             released,
 		"Measured int":              released,
@@ -602,13 +602,13 @@ var fields = map[string]map[string]string{
 		"Noise float64":             setting,
 		"Classes []NoisyRecall":     "a results.NoisyRecall each",
 	},
-	"pipeline/results.NoisyRecall": {
+	"internal/section.NoisyRecall": {
 		"Name string":     setting,
 		"Units float64":   released,
 		"Recall *float64": released,
 		"Error float64":   released,
 	},
-	"pipeline/results.Score": {
+	"internal/section.Score": {
 		"ByClass *ScoreByClass": "a results.ScoreByClass",
 		"Right float64":         released,
 		"Wrong float64":         released,
@@ -637,28 +637,28 @@ var fields = map[string]map[string]string{
 		"Without []string":      "by the released counts",
 		"Accuracy *float64":     declared,
 	},
-	"pipeline/results.Phase": {
+	"internal/section.Phase": {
 		"Summary string":        "of the settings",
 		"EpsilonAlone *float64": "a function of the ledger's charges",
 		"Ablations []*Ablation": "a results.Ablation for each",
 	},
-	"pipeline/results.Ablation": {
+	"internal/section.Ablation": {
 		"TrainedOn string":  "of the settings",
 		"Meaning string":    "a constant sentence",
 		"Accuracy *float64": declared,
 	},
-	"pipeline/results.Starts": {
+	"internal/sampler.Starts": {
 		"Hash string":   released,
 		"Noise float64": setting,
 	},
-	"pipeline/results.Teaching": {
+	"internal/sampler.Teaching": {
 		"Distilling Distilling": "settings, and the hash of the released clusters",
 		"Hash string":           released,
 		"Temperature float64":   setting,
 		"Trust float64":         setting,
 		"Knowledge string":      "of the base; it is there if the rule, of released sums, says so",
 	},
-	"pipeline/results.Recipe": {
+	"internal/sampler.Recipe": {
 		"Thumbnail []int":         setting,
 		"Files map[string]string": "the hashes of what was released",
 		"Autoencoder string":      "the hash of a public network",

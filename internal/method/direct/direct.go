@@ -14,9 +14,9 @@ import (
 	"github.com/dploda/dploda/internal/nn/classifier"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/dpsgd"
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/internal/task"
 	"github.com/dploda/dploda/pipeline/privacy"
-	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker"
 )
 
@@ -68,15 +68,15 @@ func (p *direct) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner,
 				file, err = classifier.Annotate(file, p.run.Classes, c.TestMode)
 			}
 			if err == nil {
-				_, err = out.Share(results.ClassifierFile, file)
+				_, err = out.Share(section.ClassifierFile, file)
 			}
 			return err
 		},
 	})
 }
 
-func (p *direct) Report(ctx context.Context, o *phase.Outcome) error {
-	c := &results.Classifier{Name: string(classifier.Tanh), Network: classifier.Tanh.Describe(), Parameters: p.net.List.Trainable()}
+func (p *direct) Report(ctx context.Context, o *phase.Outcome) (section.Section, error) {
+	c := &section.Classifier{Name: string(classifier.Tanh), Network: classifier.Tanh.Describe(), Parameters: p.net.List.Trainable()}
 	return p.run.ReportDirect(ctx, o, c)
 }
 

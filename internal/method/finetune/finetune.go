@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/internal/phase/dpsgd"
 	"github.com/dploda/dploda/internal/pretraining"
 	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/internal/task"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
@@ -120,7 +121,9 @@ func (p *finetune) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learne
 }
 
 // Report adds nothing: the report is about the images.
-func (p *finetune) Report(context.Context, *phase.Outcome) error { return nil }
+func (p *finetune) Report(context.Context, *phase.Outcome) (section.Section, error) {
+	return section.Section{}, nil
+}
 
 // auditNet is small, so that an attacker can compute each image's contribution to each step, and
 // has more trained parameters than an audit has images.

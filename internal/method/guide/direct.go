@@ -12,11 +12,11 @@ import (
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/internal/statistics"
 	"github.com/dploda/dploda/internal/statistics/pooled"
 	"github.com/dploda/dploda/internal/task"
 	"github.com/dploda/dploda/pipeline/privacy"
-	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker"
 )
 
@@ -59,7 +59,7 @@ func newDirect(r *phase.Run) (phase.Phase, error) {
 	}
 	p.Info = phase.Info{
 		Name: "direct", Mechanisms: p.Mechanisms,
-		Releases: results.ClassifierFile + " also holds each class's noised count, and noised means of the private images' texture statistics and edge maps",
+		Releases: section.ClassifierFile + " also holds each class's noised count, and noised means of the private images' texture statistics and edge maps",
 	}
 	p.mentionBlocks()
 	filters, err := safetensors.Encode(newRelease(s).tensors()[:1], nil)
@@ -104,13 +104,13 @@ func (p *direct) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
 func (p *direct) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
 	s, err := p.newSchedule(m, p.plan(m))
 	t := directTraining{s, p.run.Classes, c.TestMode}
-	return &phase.Fit{Estimator: t, Broadcast: t.broadcast, Mechanism: m, File: results.ClassifierFile, Describe: func(*results.Recipe, string) {}}, err
+	return &phase.Fit{Estimator: t, Broadcast: t.broadcast, Mechanism: m, File: section.ClassifierFile, Describe: func(*sampler.Recipe, string) {}}, err
 }
 
 func (p *direct) Forecast() phase.Forecast { return p.cost(p.plan(p.Mechanisms[0]), 0) }
 
-func (p *direct) Report(ctx context.Context, o *phase.Outcome) error {
-	return p.run.ReportDirect(ctx, o, &results.Classifier{Name: name, Network: "linear classifier of " + p.settings.statistics(), Parameters: p.Mechanisms[0].Dim})
+func (p *direct) Report(ctx context.Context, o *phase.Outcome) (section.Section, error) {
+	return p.run.ReportDirect(ctx, o, &section.Classifier{Name: name, Network: "linear classifier of " + p.settings.statistics(), Parameters: p.Mechanisms[0].Dim})
 }
 
 // Open implements task.Opener.

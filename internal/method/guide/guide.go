@@ -15,8 +15,8 @@ import (
 	"github.com/dploda/dploda/internal/nn/classifier"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/internal/statistics"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 const name = "guide"
@@ -138,22 +138,25 @@ func (p *guide) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, 
 	return fit, err
 }
 
-func (p *guide) Report(ctx context.Context, o *phase.Outcome) error {
+func (p *guide) Report(ctx context.Context, o *phase.Outcome) (section.Section, error) {
 	l, _ := sampler.First[Link](o.Generator)
-	section := &results.Phase{Summary: l.Note(), EpsilonAlone: o.EpsilonAlone}
+	s := o.Summarise(l.Note())
 	if n := l.Classes - l.texture().steered(); n > 0 && l.Classes > 1 {
-		section.Summary += fmt.Sprintf(" The classifier knows %d of the %d classes no better than chance, and does not steer their images.", n, l.Classes)
+		s.Phase.Summary += fmt.Sprintf(
+			" The classifier knows %d of the %d classes no better than chance, and does not steer their images.", n, l.Classes)
 	}
-	o.Report.Phases[name] = section
 	if !p.run.Baselines() {
-		return nil
+		return s, nil
 	}
-	predicted, err := predictor{l.release, &sampler.Generator{Encoder: p.run.Encoder, Device: o.Device, Threads: o.Generator.Threads}}.Predict(ctx, o.Test)
+	g := &sampler.Generator{Encoder: p.run.Encoder, Device: o.Device, Threads: o.Generator.Threads}
+	predicted, err := predictor{l.release, g}.Predict(ctx, o.Test)
 	if err != nil {
-		return err
+		return s, err
 	}
-	section.Ablations = []*results.Ablation{{
-		TrainedOn: "the guide itself", Meaning: "A linear classifier of the real images, by its share of ε.", Accuracy: new(classifier.Accuracy(o.Test, predicted)),
+	s.Phase.Ablations = []*section.Ablation{{
+		TrainedOn: "the guide itself",
+		Meaning:   "A linear classifier of the real images, by its share of ε.",
+		Accuracy:  new(classifier.Accuracy(o.Test, predicted)),
 	}}
-	return nil
+	return s, nil
 }

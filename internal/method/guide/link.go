@@ -12,7 +12,6 @@ import (
 	"github.com/dploda/dploda/internal/phase/effects"
 	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/internal/statistics"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 //go:embed guide.py
@@ -29,7 +28,7 @@ func Read(content []byte) (Link, error) {
 	return Link{r}, err
 }
 
-func open(g *sampler.Generator, _ *results.Recipe, content []byte) (sampler.Link, error) {
+func open(g *sampler.Generator, _ *sampler.Recipe, content []byte) (sampler.Link, error) {
 	l, err := Read(content)
 	if err != nil {
 		return nil, err

@@ -9,8 +9,8 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/internal/statistics/textures"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 // A schedule trains a guide's models one after the other, in the steps of one mechanism. It implements phase.Estimator.
@@ -68,7 +68,7 @@ func (p *guide) newSchedule(m plan.Mechanism, trainings []*training) (*schedule,
 
 func (s *schedule) learner(c *phase.Coordinator) *phase.Fit {
 	s.coordinator = c
-	return &phase.Fit{Estimator: s, Broadcast: s.broadcast, Mechanism: s.mechanism, File: File, Describe: func(recipe *results.Recipe, hash string) {
+	return &phase.Fit{Estimator: s, Broadcast: s.broadcast, Mechanism: s.mechanism, File: File, Describe: func(recipe *sampler.Recipe, hash string) {
 		recipe.AddFile(File, hash)
 	}}
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/dploda/dploda/internal/phase/phasetest"
 	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/internal/testkit/testtier"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 func must(t testing.TB, err error) {
@@ -77,7 +76,7 @@ func (l learner) generator(t testing.TB) *sampler.Generator {
 	content, err := l.Encode()
 	must(t, err)
 	g := &sampler.Generator{Classes: l.estimator.Classes}
-	must(t, g.Attach([]sampler.Format{format}, new(results.Recipe), map[string][]byte{file: content}))
+	must(t, g.Attach([]sampler.Format{format}, new(sampler.Recipe), map[string][]byte{file: content}))
 	return g
 }
 

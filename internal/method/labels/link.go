@@ -10,7 +10,6 @@ import (
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 //go:embed labels.py
@@ -25,7 +24,7 @@ type link struct {
 }
 
 // open also gives the classes their released proportions: the other labels' frequencies depend on them.
-func open(g *sampler.Generator, _ *results.Recipe, content []byte) (sampler.Link, error) {
+func open(g *sampler.Generator, _ *sampler.Recipe, content []byte) (sampler.Link, error) {
 	l, err := decode(content)
 	if err != nil {
 		return nil, err

@@ -15,8 +15,9 @@ import (
 	"github.com/dploda/dploda/internal/audit"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/internal/task"
-	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker"
 )
 
@@ -69,7 +70,7 @@ func (p *labelsPhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, erro
 
 func (p *labelsPhase) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
 	e := newEstimator(p.layout, m)
-	describe := func(recipe *results.Recipe, hash string) { recipe.AddFile(file, hash) }
+	describe := func(recipe *sampler.Recipe, hash string) { recipe.AddFile(file, hash) }
 	return &phase.Fit{Estimator: e, Broadcast: e.query.fields, Mechanism: m, File: file, Describe: describe}, nil
 }
 
@@ -92,10 +93,9 @@ func (p *labelsPhase) Forecast() phase.Forecast {
 	return f
 }
 
-func (p *labelsPhase) Report(_ context.Context, o *phase.Outcome) error {
-	o.Report.Phases[name] = &results.Phase{EpsilonAlone: o.EpsilonAlone, Summary: fmt.Sprintf(
-		"Each image's labels are drawn to match the noised frequencies and pairwise relations of the real ones. A value's count in a class had noise of %.0f %s.", p.countNoise(), p.run.Counted())}
-	return nil
+func (p *labelsPhase) Report(_ context.Context, o *phase.Outcome) (section.Section, error) {
+	return o.Summarise(fmt.Sprintf("Each image's labels are drawn to match the noised frequencies and pairwise "+
+		"relations of the real ones. A value's count in a class had noise of %.0f %s.", p.countNoise(), p.run.Counted())), nil
 }
 
 // audited gives the canaries as many labels as a run may have, unless they have some already.

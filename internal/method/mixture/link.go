@@ -11,7 +11,6 @@ import (
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/model/diffusion"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 //go:embed mixture4.py
@@ -45,7 +44,7 @@ func read(content []byte) (Source, error) {
 func FormatOf(read func(content []byte) (Source, error)) *sampler.Format {
 	return &sampler.Format{
 		File: File,
-		Open: func(g *sampler.Generator, recipe *results.Recipe, content []byte) (sampler.Link, error) {
+		Open: func(g *sampler.Generator, recipe *sampler.Recipe, content []byte) (sampler.Link, error) {
 			s, err := read(content)
 			if err != nil || recipe.Mixture == nil {
 				return nil, err

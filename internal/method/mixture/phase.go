@@ -18,8 +18,9 @@ import (
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/effects"
+	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/internal/statistics"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 const name = "mixture"
@@ -107,8 +108,8 @@ func calibrate(r *phase.Run, epsilon, signal float64) (phase.Phase, error) {
 func (p *mixturePhase) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
 	f := newFit(p.spec, m)
 	f.coordinator = c
-	return &phase.Fit{Estimator: f, Broadcast: f.broadcast, Mechanism: m, File: File, Describe: func(recipe *results.Recipe, hash string) {
-		recipe.Mixture = &results.Starts{Hash: hash, Noise: p.run.Spec.Mixture.Noise}
+	return &phase.Fit{Estimator: f, Broadcast: f.broadcast, Mechanism: m, File: File, Describe: func(recipe *sampler.Recipe, hash string) {
+		recipe.Mixture = &sampler.Starts{Hash: hash, Noise: p.run.Spec.Mixture.Noise}
 	}}, nil
 }
 
@@ -120,9 +121,9 @@ func (f *fit) Starts() (draw func(class, ordinal int, random *draws.Stream) []fl
 	}, nil
 }
 
-func (p *mixturePhase) Report(_ context.Context, o *phase.Outcome) error {
-	o.Report.Phases[name] = &results.Phase{Summary: "Each image starts from a sample of " + p.spec.String() + ".", EpsilonAlone: o.EpsilonAlone}
-	return nil
+func (p *mixturePhase) Report(_ context.Context, o *phase.Outcome) (section.Section, error) {
+	summary := "Each image starts from a sample of " + p.spec.String() + "."
+	return o.Summarise(summary), nil
 }
 
 func (p *mixturePhase) Forecast() phase.Forecast {

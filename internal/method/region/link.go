@@ -14,7 +14,6 @@ import (
 	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/model/diffusion"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 var format = sampler.Format{File: file, Open: open, Describe: describe}
@@ -25,7 +24,7 @@ type link struct {
 	mixture sampler.Layouter
 }
 
-func open(g *sampler.Generator, _ *results.Recipe, content []byte) (sampler.Link, error) {
+func open(g *sampler.Generator, _ *sampler.Recipe, content []byte) (sampler.Link, error) {
 	m, err := decode(content)
 	if err != nil {
 		return nil, err

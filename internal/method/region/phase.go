@@ -17,8 +17,9 @@ import (
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/internal/statistics"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 const name, file = "regions", "regions.safetensors"
@@ -73,16 +74,16 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 func (p *regionPhase) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
 	f := newFit(p.settings, m, p.fraction)
 	f.coordinator = c
-	return &phase.Fit{Estimator: f, Broadcast: f.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) { recipe.AddFile(file, hash) }}, nil
+	return &phase.Fit{Estimator: f, Broadcast: f.broadcast, Mechanism: m, File: file, Describe: func(recipe *sampler.Recipe, hash string) { recipe.AddFile(file, hash) }}, nil
 }
 
 func (p *regionPhase) subject() string {
 	return p.settings.marks() + " of " + strings.Join(p.settings.Kinds, ", ")
 }
 
-func (p *regionPhase) Report(_ context.Context, o *phase.Outcome) error {
-	o.Report.Phases[name] = &results.Phase{Summary: "Each image is steered toward its own " + p.subject() + ", which are drawn first.", EpsilonAlone: o.EpsilonAlone}
-	return nil
+func (p *regionPhase) Report(_ context.Context, o *phase.Outcome) (section.Section, error) {
+	summary := "Each image is steered toward its own " + p.subject() + ", which are drawn first."
+	return o.Summarise(summary), nil
 }
 
 func (p *regionPhase) Forecast() phase.Forecast {

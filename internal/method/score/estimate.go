@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/internal/task"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 // counts are the units that were classified correctly and wrongly.
@@ -17,9 +17,9 @@ const right, wrong = task.ScoreRight, task.ScoreWrong
 //
 // The sum holds the totals twice: directly, and as the sum over the classes. Least squares spreads
 // the difference over the classes, which makes their errors smaller and negatively correlated.
-func estimate(sum []float64, sigma float64, names []string) *results.Score {
+func estimate(sum []float64, sigma float64, names []string) *section.Score {
 	if len(sum) == task.ScoreDim {
-		return results.NewScore(sum[right], sum[wrong], sigma)
+		return section.NewScore(sum[right], sum[wrong], sigma)
 	}
 	n := float64(len(names))
 	totalVariance, classVariance := square(sigma/task.ScoreTotalWeight), square(sigma/task.ScoreClassWeight)
@@ -46,20 +46,20 @@ func estimate(sum []float64, sigma float64, names []string) *results.Score {
 			total[i] += classes[k][i]
 		}
 	}
-	s := results.NewScore(total[right], total[wrong], math.Sqrt(variance(slices.Repeat([]float64{1}, len(names))...)))
+	s := section.NewScore(total[right], total[wrong], math.Sqrt(variance(slices.Repeat([]float64{1}, len(names))...)))
 	s.ByClass = byClass(classes, names, total[right]+total[wrong], variance)
 	return s
 }
 
 // byClass computes the recalls, their mean and the best constant answer.
-func byClass(classes []counts, names []string, total float64, variance func(weights ...float64) float64) *results.ScoreByClass {
+func byClass(classes []counts, names []string, total float64, variance func(weights ...float64) float64) *section.ScoreByClass {
 	noise := math.Sqrt(variance(1))
-	s := &results.ScoreByClass{Noise: math.Sqrt2 * noise}
+	s := &section.ScoreByClass{Noise: math.Sqrt2 * noise}
 	var recalls, largest float64
 	var byRight, byWrong []float64 // the recalls' derivatives
 	for k, c := range classes {
-		own, units := results.NewScore(c[right], c[wrong], noise), c[right]+c[wrong]
-		s.Classes = append(s.Classes, results.NoisyRecall{Name: names[k], Units: max(units, 0), Recall: own.Accuracy, Error: own.Error})
+		own, units := section.NewScore(c[right], c[wrong], noise), c[right]+c[wrong]
+		s.Classes = append(s.Classes, section.NoisyRecall{Name: names[k], Units: max(units, 0), Recall: own.Accuracy, Error: own.Error})
 		if own.Accuracy == nil {
 			continue
 		}
@@ -77,7 +77,7 @@ func byClass(classes []counts, names []string, total float64, variance func(weig
 }
 
 // addSampling widens the errors of a score on few units with little noise, which would otherwise look exact.
-func addSampling(s *results.Score) {
+func addSampling(s *section.Score) {
 	// widen returns the variance of the share's posterior under a uniform prior.
 	widen := func(deviation, share *float64, units float64) (variance float64) {
 		if share != nil {

@@ -8,12 +8,13 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/internal/task"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
 // released is the score of these true counts, with noise of sigma.
-func released(random *rand.Rand, sigma float64, classes ...counts) *results.Score {
+func released(random *rand.Rand, sigma float64, classes ...counts) *section.Score {
 	sum := make([]float64, task.ScoreDim)
 	var names []string
 	for k, c := range classes {

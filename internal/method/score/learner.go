@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/evaluate/labelprobe"
 	"github.com/dploda/dploda/internal/evaluate/segmenter"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/pipeline/results"
+	"github.com/dploda/dploda/internal/section"
 )
 
 // learner keeps the released sums. Its state names the classifier, because workers know
@@ -71,7 +71,7 @@ func (l *learner) Save(out *phase.Output) error {
 }
 
 // labels is nil without a release.
-func (l *learner) labels() (results.Labels, error) {
+func (l *learner) labels() (section.Labels, error) {
 	models, err := l.run.ModelsOf(l.classifier)
 	if err != nil {
 		return nil, err
@@ -85,7 +85,7 @@ func (l *learner) labels() (results.Labels, error) {
 }
 
 // segmentation is nil without a release.
-func (l *learner) segmentation() *results.Segmentation {
+func (l *learner) segmentation() *section.Segmentation {
 	_, extension, sigma := l.released()
 	if extension == nil {
 		return nil
@@ -94,7 +94,7 @@ func (l *learner) segmentation() *results.Segmentation {
 }
 
 // score is nil without a release, or without a class.
-func (l *learner) score() *results.Score {
+func (l *learner) score() *section.Score {
 	counts, _, sigma := l.released()
 	if len(counts) == 0 {
 		return nil

@@ -11,8 +11,8 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/evaluate/labelprobe"
 	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 const side = 12
@@ -164,7 +164,7 @@ func TestTheScoreDecidesALabelOfOneUnitInTwenty(t *testing.T) {
 				sum[j] += sigma * random.NormFloat64()
 			}
 			for j, l := range probe.Estimate(sum, labelsNorm, sigma)[:2] {
-				if l.Verdict == results.Carried {
+				if l.Verdict == section.Carried {
 					times[j]++
 				}
 			}

@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/evaluate/segmenter"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/regions"
-	"github.com/dploda/dploda/pipeline/results"
+	"github.com/dploda/dploda/internal/section"
 )
 
 func must(t *testing.T, err error) {
@@ -94,7 +94,7 @@ func TestWithoutNoiseTheDiceIsTheExactOne(t *testing.T) {
 		want, err := s.Measure(t.Context(), images, annotation, units)
 		must(t, err)
 		got := l.(*learner).segmentation()
-		for _, d := range [][2]*results.Dice{{got.Dice, want.Dice}, {got.Fixed, want.Fixed}, {got.Kinds[0].Dice, want.Kinds[0].Dice}, {got.Kinds[1].Dice, want.Kinds[1].Dice}} {
+		for _, d := range [][2]*section.Dice{{got.Dice, want.Dice}, {got.Fixed, want.Fixed}, {got.Kinds[0].Dice, want.Kinds[0].Dice}, {got.Kinds[1].Dice, want.Kinds[1].Dice}} {
 			if d[1].Value < 0.02 || math.Abs(d[0].Value-d[1].Value) > 1e-3 || math.Abs(d[0].Error-d[1].Error) > 1e-3 {
 				t.Errorf("with %d labels:\n%sand exactly:\n%s", labels, got.Text(), want.Text())
 			}

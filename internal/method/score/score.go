@@ -18,6 +18,7 @@ import (
 	"github.com/dploda/dploda/internal/nn/classifier"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/internal/task"
 	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/worker"
@@ -133,22 +134,22 @@ func (p *score) classNote() string {
 	return text
 }
 
-func (p *score) Report(_ context.Context, o *phase.Outcome) error {
+func (p *score) Report(_ context.Context, o *phase.Outcome) (s section.Section, _ error) {
 	if len(p.run.Attributes) > 0 {
-		if err := o.Folder.ReadJSON(labelsFile, &o.Report.Labels); err != nil {
-			return err
+		if err := o.Folder.ReadJSON(labelsFile, &s.Labels); err != nil {
+			return s, err
 		}
 	}
 	if !p.run.Regions.Empty() {
-		if err := o.Folder.ReadJSON(regionsFile, &o.Report.Segmentation); err != nil {
-			return err
+		if err := o.Folder.ReadJSON(regionsFile, &s.Segmentation); err != nil {
+			return s, err
 		}
 	}
-	if err := o.Folder.ReadJSON(file, &o.Report.Score); err != nil || o.Report.Score == nil {
-		return err
+	if err := o.Folder.ReadJSON(file, &s.Score); err != nil || s.Score == nil {
+		return s, err
 	}
-	o.Report.Score.Chance = 1 / float64(len(p.run.Classes))
-	return nil
+	s.Score.Chance = 1 / float64(len(p.run.Classes))
+	return s, nil
 }
 
 func unused(r *phase.Run) string {

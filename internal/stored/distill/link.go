@@ -8,14 +8,13 @@ import (
 	"github.com/dploda/dploda/internal/nn/encoder"
 	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 // File lies beside the adapter of a run that distils images.
 const File = "clusters.safetensors"
 
 // Format supplies the distilled images.
-var Format = sampler.Format{File: File, Describe: describe, Open: func(g *sampler.Generator, recipe *results.Recipe, content []byte) (sampler.Link, error) {
+var Format = sampler.Format{File: File, Describe: describe, Open: func(g *sampler.Generator, recipe *sampler.Recipe, content []byte) (sampler.Link, error) {
 	source, ok := sampler.First[featureSource](g)
 	if !ok || recipe.Teacher == nil {
 		return nil, nil
@@ -28,13 +27,13 @@ type featureSource interface{ FeatureEncoder() *encoder.Encoder }
 
 // Link distils the first images of each class from its cluster means.
 type Link struct {
-	Settings results.Distilling
+	Settings sampler.Distilling
 	Encoder  *encoder.Encoder
 	Motifs   [][]Motif // by class
 }
 
 // open checks the clusters' file against a number of classes, an encoder and a base.
-func open(settings results.Distilling, content []byte, classes int, e *encoder.Encoder, base *pretrained.Base) (*Link, error) {
+func open(settings sampler.Distilling, content []byte, classes int, e *encoder.Encoder, base *pretrained.Base) (*Link, error) {
 	c, err := Parse(content)
 	if err != nil {
 		return nil, err
@@ -54,7 +53,7 @@ func describe(content []byte) (string, error) {
 }
 
 // Origin implements sampler.Supplier.
-func (*Link) Origin() string { return results.OriginDistilled }
+func (*Link) Origin() string { return sampler.OriginDistilled }
 
 // Quota implements sampler.Supplier.
 func (l *Link) Quota(class int) int {

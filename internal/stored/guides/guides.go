@@ -11,7 +11,6 @@ import (
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/internal/statistics/textures"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 // Format opens the files that Holds accepts.
@@ -94,7 +93,7 @@ func Read(content []byte) (Link, error) {
 	return l, nil
 }
 
-func open(g *sampler.Generator, _ *results.Recipe, content []byte) (sampler.Link, error) {
+func open(g *sampler.Generator, _ *sampler.Recipe, content []byte) (sampler.Link, error) {
 	l, err := Read(content)
 	if err != nil {
 		return nil, err

@@ -9,7 +9,6 @@ import (
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/model/diffusion"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 //go:embed prototypes.py
@@ -18,7 +17,7 @@ var module []byte
 // Format conditions each image on a prototype of its class.
 var Format = sampler.Format{File: File, Open: open, Describe: describe}
 
-func open(g *sampler.Generator, _ *results.Recipe, content []byte) (sampler.Link, error) {
+func open(g *sampler.Generator, _ *sampler.Recipe, content []byte) (sampler.Link, error) {
 	p, err := decode(content)
 	if err != nil {
 		return nil, err

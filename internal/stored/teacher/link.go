@@ -8,14 +8,13 @@ import (
 	"github.com/dploda/dploda/internal/nn/encoder"
 	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 // File lies beside the adapter of a run that had a teacher.
 const File = "teacher.safetensors"
 
 // Format labels the images, and supplies the public ones.
-var Format = sampler.Format{File: File, Describe: describe, Open: func(g *sampler.Generator, recipe *results.Recipe, content []byte) (sampler.Link, error) {
+var Format = sampler.Format{File: File, Describe: describe, Open: func(g *sampler.Generator, recipe *sampler.Recipe, content []byte) (sampler.Link, error) {
 	if recipe.Teacher == nil {
 		return nil, nil
 	}
@@ -24,14 +23,14 @@ var Format = sampler.Format{File: File, Describe: describe, Open: func(g *sample
 
 // Link gives images their soft labels, and hands out the public images that the teacher chose.
 type Link struct {
-	Settings results.Teaching
+	Settings sampler.Teaching
 	Teacher  *Teacher
 	Encoder  *encoder.Encoder
 	Chosen   [][]int // of the base's public images, by class; nil or empty where the network draws
 }
 
 // open checks a teacher's file against a number of classes and a base.
-func open(settings results.Teaching, content []byte, classes int, base *pretrained.Base) (_ *Link, err error) {
+func open(settings sampler.Teaching, content []byte, classes int, base *pretrained.Base) (_ *Link, err error) {
 	l := &Link{Settings: settings, Encoder: base.Encoder}
 	if l.Teacher, err = Parse(content); err != nil {
 		return nil, err

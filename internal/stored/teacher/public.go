@@ -7,11 +7,10 @@ import (
 
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 // Origin implements sampler.Supplier.
-func (*Link) Origin() string { return results.OriginPublic }
+func (*Link) Origin() string { return sampler.OriginPublic }
 
 // Quota implements sampler.Supplier: a class cycles through its chosen images.
 func (l *Link) Quota(class int) int {
@@ -66,8 +65,8 @@ func (l *Link) publicImage(g *sampler.Generator, i int) []uint8 {
 func reflected(at, side int) int { return min(max(at, -at), 2*(side-1)-at) }
 
 // Credit says which of the first n images are public ones; nil if none is.
-func (l *Link) Credit(g *sampler.Generator, n int) *results.PublicImages {
-	var p results.PublicImages
+func (l *Link) Credit(g *sampler.Generator, n int) *sampler.PublicImages {
+	var p sampler.PublicImages
 	for i := range n {
 		_, repeat, ok := l.source(g, i)
 		if !ok {

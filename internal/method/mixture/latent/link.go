@@ -10,7 +10,6 @@ import (
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/model/diffusion"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 // File lies beside the adapter of a run whose images start from a mixture.
@@ -28,7 +27,7 @@ type link struct {
 	noise   float64 // added to a sample, in standard deviations of its component
 }
 
-func open(g *sampler.Generator, recipe *results.Recipe, content []byte) (sampler.Link, error) {
+func open(g *sampler.Generator, recipe *sampler.Recipe, content []byte) (sampler.Link, error) {
 	if recipe.Mixture == nil {
 		return nil, nil
 	}

@@ -14,8 +14,9 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/internal/task"
-	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker"
 )
 
@@ -80,9 +81,9 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower mixture.share", File: File,
 		Releases: File + " holds, for each component of a class, its noised share of the class and the noised mean and covariance of the private images' poses, straightness, low frequencies, texture and edge amplitudes and palettes; drawn images start from these",
 		Ablations: []phase.Ablation{
-			{Images: n, Hard: true, Row: results.Ablation{
+			{Images: n, Hard: true, Row: section.Ablation{
 				TrainedOn: fmt.Sprintf("%d of them", n), Meaning: "As many as in the rows below: from the mixture, drawn by the adapted network."}},
-			{Title: "from the mixture, without adapters", Files: []string{File}, Untrained: true, Images: n, Row: results.Ablation{
+			{Title: "from the mixture, without adapters", Files: []string{File}, Untrained: true, Images: n, Row: section.Ablation{
 				TrainedOn: fmt.Sprintf("%d images, the mixture and the frozen base", n), Meaning: "Without a gradient step: what fine-tuning adds stands against it."}},
 		},
 	}}, nil
@@ -105,18 +106,17 @@ func blocks(fit *Mixture, m plan.Mechanism, w *phase.Worker) *task.Blocks {
 }
 
 func (p *mixturePhase) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
-	return &phase.Fit{Estimator: New(p.spec, phase.Sigma(m)), Mechanism: m, File: p.File, Describe: func(recipe *results.Recipe, hash string) {
-		recipe.Mixture = &results.Starts{Hash: hash, Noise: p.run.Spec.Mixture.Noise}
+	return &phase.Fit{Estimator: New(p.spec, phase.Sigma(m)), Mechanism: m, File: p.File, Describe: func(recipe *sampler.Recipe, hash string) {
+		recipe.Mixture = &sampler.Starts{Hash: hash, Noise: p.run.Spec.Mixture.Noise}
 	}}, nil
 }
 
-func (p *mixturePhase) Report(_ context.Context, o *phase.Outcome) error {
+func (p *mixturePhase) Report(_ context.Context, o *phase.Outcome) (section.Section, error) {
 	summary := "Each image starts from a sample of its class's Gaussian."
 	if n := p.spec.Components; n > 1 {
 		summary = fmt.Sprintf("Each image starts from a sample of one of its class's %d Gaussians.", n)
 	}
-	o.Report.Phases[name] = &results.Phase{Summary: summary, EpsilonAlone: o.EpsilonAlone}
-	return nil
+	return o.Summarise(summary), nil
 }
 
 // details is what `dploda plan --json` says.

@@ -1,4 +1,4 @@
-package results
+package section
 
 import (
 	"fmt"
@@ -72,9 +72,9 @@ func (s *Segmentation) Text() string {
 		return ""
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, summaryLine, "regions in real images", s.Sentence())
+	fmt.Fprintf(&b, SummaryLine, "regions in real images", s.Sentence())
 	for _, k := range s.Kinds {
-		fmt.Fprintf(&b, summaryLine, "  "+terminal.Harmless(k.Name), k.Dice)
+		fmt.Fprintf(&b, SummaryLine, "  "+terminal.Harmless(k.Name), k.Dice)
 	}
 	if warning := s.Warning(); warning != "" {
 		fmt.Fprintf(&b, "  %s\n", warning)

@@ -1,4 +1,4 @@
-package results
+package section
 
 import (
 	"fmt"
@@ -7,9 +7,6 @@ import (
 
 // ClassifierFile is the classifier in share/, of a run that trains one directly or has one scored.
 const ClassifierFile = "classifier.safetensors"
-
-// RetrainedFile is that of `dploda retrain`. The statement has the hash of another file under the name above.
-const RetrainedFile = "retrained.safetensors"
 
 // Score is the noisy count of the held-out units that the run's classifier gets right and wrong.
 // A unit of several images counts with the share of them.
@@ -69,7 +66,7 @@ func NewScore(right, wrong, noise float64) *Score {
 }
 
 func withError(share, deviation float64) string {
-	return fmt.Sprintf("%s ± %.1f", percent(share), 100*deviation)
+	return fmt.Sprintf("%s ± %.1f", Percent(share), 100*deviation)
 }
 
 // Sentence is the recall in a few words.
@@ -111,11 +108,11 @@ func (s *Score) AccuracySentence() string {
 }
 
 func majoritySentence(class string, accuracy float64) string {
-	return fmt.Sprintf("always answering the largest class, %q, gives %s", class, percent(accuracy))
+	return fmt.Sprintf("always answering the largest class, %q, gives %s", class, Percent(accuracy))
 }
 
-// inconclusive reports that the accuracy may be that of a constant answer.
-func (s *Score) inconclusive() bool {
+// Inconclusive reports that the accuracy may be that of a constant answer.
+func (s *Score) Inconclusive() bool {
 	c := s.ByClass
 	return c != nil && c.Measured == 1 && len(c.Classes) > 1 && c.MajorityAccuracy != nil && *c.MajorityAccuracy > 0.5 && !s.beats(*c.MajorityAccuracy)
 }
@@ -129,8 +126,8 @@ func (s *Score) beats(majority float64) bool {
 // halfway is the balanced accuracy between that of a constant answer and no error.
 func (c *ScoreByClass) halfway() float64 { return (1 + 1/float64(c.Measured)) / 2 }
 
-// poor reports that the score is nearer to that of a constant answer than to no error.
-func (s *Score) poor() bool {
+// Poor reports that the score is nearer to that of a constant answer than to no error.
+func (s *Score) Poor() bool {
 	if s.Balanced() {
 		return *s.ByClass.BalancedAccuracy < s.ByClass.halfway()
 	}
@@ -139,4 +136,26 @@ func (s *Score) poor() bool {
 		constant = *s.ByClass.MajorityAccuracy
 	}
 	return s.Accuracy != nil && constant > 0 && *s.Accuracy < (1+constant)/2
+}
+
+// The remedies for a score that tells nothing, and for a poor one.
+const (
+	OwnerCanMeasure = "The owner of the images can get exact figures with 'dploda accuracy', outside ε."
+	AnotherRun      = "Another run, which costs ε again, can do better with more images a class or fewer classes, " +
+		"a larger ε, images cropped to what tells the classes apart, or a base made from public images like yours " +
+		"(docs/planning.md)."
+)
+
+// Advice says what to do about a score that is inconclusive or poor; else "". That of a Report
+// knows the classifier, too.
+func (s *Score) Advice() string {
+	switch {
+	case s.Inconclusive():
+		return "This does not show that the run learned anything: only the largest class has enough held-out units to be measured. " + OwnerCanMeasure
+	case s.Poor():
+		return "That is poor. " + AnotherRun
+	case s.Balanced() && *s.ByClass.BalancedAccuracy-2*s.ByClass.Error < s.ByClass.halfway():
+		return "The noise is too large to rule out a poor result. " + OwnerCanMeasure
+	}
+	return ""
 }

@@ -1,4 +1,4 @@
-package results
+package section
 
 import (
 	"fmt"
@@ -84,12 +84,12 @@ func (s *Scores) Majority() (class string, accuracy float64) {
 // Sentence is the balanced accuracy beside that of a constant answer.
 func (s *Scores) Sentence() string {
 	accuracy, classes := s.Balanced()
-	return fmt.Sprintf("balanced accuracy %s; a constant answer gives %.3g %%", percent(accuracy), 100/float64(max(classes, 1)))
+	return fmt.Sprintf("balanced accuracy %s; a constant answer gives %.3g %%", Percent(accuracy), 100/float64(max(classes, 1)))
 }
 
 // AccuracySentence is the plain accuracy beside that of the best constant answer.
 func (s *Scores) AccuracySentence() string {
-	return "accuracy " + percent(s.Right) + "; " + majoritySentence(s.Majority())
+	return "accuracy " + Percent(s.Right) + "; " + majoritySentence(s.Majority())
 }
 
 func share(part, all int) *float64 {

@@ -1,4 +1,4 @@
-package results
+package section
 
 import (
 	"fmt"
@@ -102,9 +102,9 @@ func (ls Labels) Text() string {
 		return ""
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, summaryLine, "label by label", ls.Headline())
+	fmt.Fprintf(&b, SummaryLine, "label by label", ls.Headline())
 	for _, l := range ls {
-		fmt.Fprintf(&b, summaryLine, "  "+terminal.Harmless(l.Name), l.Sentence())
+		fmt.Fprintf(&b, SummaryLine, "  "+terminal.Harmless(l.Name), l.Sentence())
 	}
 	for _, sentence := range ls.Warnings() {
 		fmt.Fprintf(&b, "  %s\n", sentence)
