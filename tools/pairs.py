@@ -60,7 +60,7 @@ def measure(program: str, name: str, collections: pathlib.Path, folder: pathlib.
     report = json.loads((folder / "run/share/report.json").read_text())
     return {
         "title": row.title, "units": row.units, "init": " ".join(flags), "figure": row.figure, **judge(row, data, folder),
-        "encoder_steps": yaml.safe_load((folder / "run.yaml").read_text())["guide"].get("encoder_steps", 0),
+        "encoder_steps": yaml.safe_load((folder / "run/config.yaml").read_text())["guide"].get("encoder_steps", 0),
         "processor_seconds": round(float(spent.read_text())), "epsilon_spent": report["epsilon_spent"], "score": (report.get("segmentation") or {}).get("dice"),
     }
 

@@ -90,7 +90,7 @@ def configure(program: str, row: Row, data: pathlib.Path, folder: pathlib.Path) 
 
 def method(folder: pathlib.Path) -> dict[str, Any]:
     """What init chose, and from what. A test holds it against today's init."""
-    config = yaml.safe_load((folder / "run.yaml").read_text())
+    config = yaml.safe_load((folder / "run/config.yaml").read_text())
     data, guide = config["data"], config["guide"]
     _, height, width, channels = np.load(folder / "run/share/samples.npz")["arr_0"].shape  # a config leaves out the usual shape
     return {

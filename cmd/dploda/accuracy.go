@@ -8,6 +8,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/setup/draft"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 
@@ -35,7 +36,13 @@ func (f *finishedFlags) load(cmd *cobra.Command, path string) (*config.RunSpec, 
 	if err := f.downloadForRun(cmd, &f.opts.Base, &spec.Evaluate); err != nil {
 		return nil, err
 	}
-	return spec, f.downloadGuide(cmd, spec)
+	if err := f.downloadGuide(cmd, spec); err != nil {
+		return nil, err
+	}
+	if spec, err = draft.TuneForFolder(spec, f.opts.Base, f.opts.Out); err != nil {
+		return nil, terminal.Usage(err)
+	}
+	return spec, nil
 }
 
 func newAccuracy() *cobra.Command {

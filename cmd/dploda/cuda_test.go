@@ -46,10 +46,9 @@ func TestADefaultRunOnAGPU(t *testing.T) {
 	succeed(t, "init", stripes(t), "--public", "--epsilon", "50", "--base", stripesBase(t), "--out", config)
 	text := string(read(t, config))
 	for _, edit := range [][2]string{
-		{`(?m)^guide:$`, "guide:\n  steps: 24"},
-		{`(?m)^(finetune:\n  batch:) \d+(.*\n  steps:) \d+`, "$1 12$2 3"},
-		{`(?m)^(sample:\n  images:) \d+`, "$1 32"},
-		{`(?m)^  epochs: \d+`, "  epochs: 1\n  baselines: false"},
+		{`(?m)^guide: {}`, "guide: {steps: 24}"},
+		{`(?m)^finetune: {}`, "finetune: {batch: 12, steps: 3}\nevaluate: {epochs: 1, baselines: false}"},
+		{`(?m)^sample: {images: \d+`, "sample: {images: 32"},
 	} {
 		pattern := regexp.MustCompile(edit[0])
 		if !pattern.MatchString(text) {

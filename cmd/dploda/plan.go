@@ -10,6 +10,7 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/setup/draft"
 	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
@@ -52,7 +53,6 @@ What the figures mean: docs/planning.md.`,
 			if err != nil {
 				return terminal.Usage(err)
 			}
-			f.tellOverrides(cmd, spec.Overrides)
 			data := f.dataFolder(cmd, "", spec.Data)
 			spec.Base = disk.Find(spec.Base, spec.Data.Beside)
 			if err := f.downloadForRun(cmd, &spec.Base, &spec.Evaluate); err != nil {
@@ -61,6 +61,10 @@ What the figures mean: docs/planning.md.`,
 			if err := f.downloadGuide(cmd, spec); err != nil {
 				return err
 			}
+			if spec, err = draft.Tune(spec, spec.Base); err != nil {
+				return terminal.Usage(err)
+			}
+			f.tellOverrides(cmd, spec.Overrides)
 			if o.State = f.state; f.state == "" {
 				o.Ledger = environmentsLedger(cmd, spec)
 			}

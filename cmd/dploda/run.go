@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/process/logs"
 	"github.com/dploda/dploda/internal/report/page"
 	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/setup/draft"
 	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
@@ -169,6 +170,9 @@ folder. Publish nothing else. Run it again to resume where it was stopped.`,
 			}
 			if err := f.downloadGuide(cmd, spec); err != nil {
 				return err
+			}
+			if spec, err = draft.TuneForFolder(spec, base, f.out); err != nil {
+				return terminal.Usage(err)
 			}
 			return f.run(cmd, spec, runner.RunOptions{Data: data, Base: base})
 		},

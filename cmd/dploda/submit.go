@@ -18,6 +18,7 @@ import (
 	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/pretraining"
 	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/setup/draft"
 	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/storage/disk"
@@ -194,7 +195,6 @@ func (f *submitFlags) readRun(cmd *cobra.Command, path string, q *submission) (e
 	if q.spec, err = config.LoadRun(path); err != nil {
 		return err
 	}
-	f.tellOverrides(cmd, q.spec.Overrides)
 	q.Data = f.dataFolder(cmd, f.data, q.spec.Data)
 	if err := refuseHubFeatures(q.spec.Evaluate); err != nil {
 		return err
@@ -208,6 +208,10 @@ func (f *submitFlags) readRun(cmd *cobra.Command, path string, q *submission) (e
 	if q.encoder, err = f.openGuide(cmd, q.spec); err != nil {
 		return err
 	}
+	if q.spec, err = draft.Tune(q.spec, disk.Find(q.spec.Base, filepath.Dir(path))); err != nil {
+		return err
+	}
+	f.tellOverrides(cmd, q.spec.Overrides)
 	named := *q.spec
 	if q.encoder != nil {
 		named.NameEncoder(q.encoder.Hash().Name())

@@ -1,7 +1,8 @@
 """Submit a run to a cluster over HTTP, wait for it, and open its results.
 
-    python submit_run.py run.yaml --cluster c1:7400,c2:7400,c3:7400 --identity certs/ana --out results
+    python submit_run.py whole.yaml --cluster c1:7400,c2:7400,c3:7400 --identity certs/ana --out results
 
+The API takes a whole config: `dploda run run.yaml --dry-run > whole.yaml` makes one of init's.
 --identity is an operator's folder of `dploda certs`. The config's base is a shipped one
 (builtin:NAME); one in a folder of your own is uploaded by `dploda submit`.
 Given twice, it waits for the first job and fetches that; only --again spends the ε once more.

@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/setup/draft"
 	"github.com/dploda/dploda/model/pretrained"
 )
 
@@ -37,6 +38,12 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	spec, err := config.ParseRun("the job", []byte(o.Config), os.LookupEnv)
 	if err != nil {
 		return nil, err
+	}
+	if spec.NeedsTuning() {
+		if spec, err = draft.Tune(spec, spec.Base); err != nil {
+			return nil, err
+		}
+		o.Config = string(spec.Resolved())
 	}
 	if !spec.Data.Public {
 		return nil, errors.New("the job's data must be public: chaos compares runs whose noise is known")

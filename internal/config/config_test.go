@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
 // TestBadConfigs: every file of testdata/bad is refused with the exact message
@@ -55,7 +56,7 @@ func TestDefaultsAreFilled(t *testing.T) {
 	spec := mustParse(t, least, nil)
 	want := defaultRun()
 	want.Data = Data{Kind: KindDrawnPrivate, Public: true, TrainImages: 20_000, TestImages: 2_000, NominalSize: 20_000}
-	if diff := cmp.Diff(&want, spec); diff != "" {
+	if diff := cmp.Diff(&want, spec, valuesOnly); diff != "" {
 		t.Error(diff)
 	}
 	if spec.Prototypes != nil {
@@ -145,6 +146,9 @@ func TestEnvironmentMakesASection(t *testing.T) {
 	}
 }
 
+// valuesOnly compares runs without the files that they came from.
+var valuesOnly = cmpopts.IgnoreUnexported(RunSpec{})
+
 // TestResolvedGivesTheSameRun for the examples, which are thereby checked too.
 func TestResolvedGivesTheSameRun(t *testing.T) {
 	files, err := filepath.Glob("../../examples/*.yaml")
@@ -177,7 +181,7 @@ func TestResolvedGivesTheSameRun(t *testing.T) {
 			continue
 		}
 		again, err := ParseRun("resolved", spec.Resolved(), nil)
-		if diff := cmp.Diff(spec, again); diff != "" || err != nil || spec.Hash() != again.Hash() {
+		if diff := cmp.Diff(spec, again, valuesOnly); diff != "" || err != nil || spec.Hash() != again.Hash() {
 			t.Errorf("%s: %v %s", path, err, diff)
 		}
 	}

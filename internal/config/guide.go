@@ -3,17 +3,17 @@ package config
 // Guide configures private texture statistics and a private classifier, which steer the drawn images toward their classes.
 // Its keys are described for format 6.
 type Guide struct {
-	// Format is the version of the method, which `dploda init` sets to 6. Without the key it is 3.
+	// Format is the version of the method, 6 under `defaults: tuned` and else 3.
 	// docs/compatibility.md says what the other keys mean below 6.
 	Format int `yaml:"format,omitempty"`
 	// Share is the guide's fraction of the privacy budget, as μ². It adds up with the mixture's, and the adapters get the rest; beyond a sum of 0.99, both are scaled down.
-	// `dploda init` derives it from ε and the number of units; the default belongs to format 3.
+	// Its tuned value follows from ε and the number of units; the default belongs to format 3.
 	Share float64 `yaml:"share"`
 	// Steps is the number of noised sums. Most give the statistics, and up to about a third train the classifier.
 	Steps int `yaml:"steps"`
 	// Encoder is a pre-trained DINOv2 whose features steer too: hf:OWNER/NAME or a folder. It must not have seen the private images.
 	Encoder string `yaml:"encoder,omitempty"`
-	// EncoderSteps is how many steps of steering each image takes with the encoder. They cost time but no privacy. 0 means 24.
+	// EncoderSteps is how many steps of steering each image takes with the encoder. They cost time but no privacy. The tuned value is 48, and 0 means 24.
 	EncoderSteps int `yaml:"encoder_steps"`
 	// FastSteering lets processors steer with the encoder in 8-bit integers, which saves about a third of the time. The private phases are the same.
 	FastSteering bool `yaml:"fast_steering"`
@@ -49,10 +49,14 @@ func (r *RunSpec) checkGuide(c *checker) {
 	c.require("guide.fast_steering", g.Encoder != "" || !g.FastSteering, "has no effect without guide.encoder")
 }
 
-func (r *RunSpec) checkThumbnail(c *checker) {
+func (r *RunSpec) checkThumbnailSize(c *checker) {
 	t := r.Thumbnail
 	c.require("thumbnail", len(t) == 2 && len(r.Image) == 3 && min(t[0], t[1]) > 0 && t[0] <= r.Image[1] && t[1] <= r.Image[2],
 		"must be a height and a width within those of the key image, not %v", t)
+}
+
+func (r *RunSpec) checkThumbnail(c *checker) {
+	r.checkThumbnailSize(c)
 	c.require("thumbnail", r.Guide != nil, "needs the section guide, which enlarges the thumbnails")
 	c.require("thumbnail", r.Teacher == nil && (r.Mixture == nil || r.Mixture.Format >= LayoutFormat), "goes with neither a teacher nor a mixture of format 3")
 }

@@ -2,7 +2,8 @@
 // where defaults are filled in and values are checked: what it returns is
 // possible. A key comes from a flag, else the environment (DPLODA_ and the key
 // in capitals: DPLODA_PRIVACY_EPSILON), else the file, else the default; flags
-// are set on the returned spec, which is then validated again.
+// are set on the returned spec, which is then validated again. A run's file
+// may ask for tuned defaults, which the caller then supplies (see WithTuned).
 package config
 
 import (
@@ -133,6 +134,9 @@ func parse[T any, S spec[T]](name string, content []byte, env Lookup, s S) (S, e
 	}
 	spec.FieldByName("Overrides").Set(reflect.ValueOf(overrides))
 	s.fill()
+	if run, ok := any(s).(*RunSpec); ok {
+		run.keepFile(doc)
+	}
 	if err := s.Validate(); err != nil {
 		return nil, doc.locate(err, overrides)
 	}

@@ -3,15 +3,15 @@ package config
 // Mixture configures a private mixture of Gaussians, whose samples are the initial images of diffusion. Its keys are described for
 // format 6. The defaults belong to format 3, which holds without `format`, so set share and noise too.
 type Mixture struct {
-	// Format is the version of the method. `dploda init` writes 6, and leaves the key out for latent bases and for more than 500 classes.
+	// Format is the version of the method. Its tuned value is 6, or 3 for latent bases and for more than 500 classes.
 	// docs/compatibility.md says what the other keys mean below 6.
 	Format int `yaml:"format,omitempty"`
-	// Share is the mixture's fraction of the privacy budget, as μ². `dploda init` derives it from ε and the number of units.
+	// Share is the mixture's fraction of the privacy budget, as μ². Its tuned value follows from ε and the number of units.
 	Share float64 `yaml:"share"`
 	// Components is the number of Gaussians, which all classes share. With 0 there are as many as the noise allows.
 	Components int `yaml:"components"`
 	// Noise is added to an initial image before the network denoises it, in standard deviations of its pixels.
-	// With more, the network changes more; with 0, nothing. `dploda init` writes 0.4, or 2.5 where --hours pays for many gradients.
+	// With more, the network changes more; with 0, nothing. The tuned value is 0.4, and `dploda init` writes 2.5 for many gradients.
 	Noise float64 `yaml:"noise"`
 }
 

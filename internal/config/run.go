@@ -10,7 +10,11 @@ type RunSpec struct {
 	// Seed seeds the synthetic images and the classifier's training. It never affects the privacy noise or the Poisson
 	// samples.
 	Seed uint64 `yaml:"seed"`
-	Data Data   `yaml:"data"`
+	// Defaults is tuned in the configs of `dploda init`: the keys that are left out of mixture, guide, regions, adapter,
+	// finetune, sample and evaluate then follow from the public values, and --dry-run prints them. Without this key,
+	// and in a run with the section direct, they have the fixed defaults of this page.
+	Defaults string `yaml:"defaults,omitempty"`
+	Data     Data   `yaml:"data"`
 	// DataShare is the probability that a unit is trained on. The choice depends only on Seed and the unit's images.
 	DataShare float64 `yaml:"data_share"`
 	// Base is the public model to fine-tune: builtin:NAME, hf:OWNER/NAME or a UNet2DModel folder.
@@ -43,6 +47,8 @@ type RunSpec struct {
 	Overrides []Override `yaml:"-"` // the keys that the file does not decide
 	// EncoderFolder is where this machine has an encoder that the file names otherwise: on the hub, or by a hash.
 	EncoderFolder string `yaml:"-"`
+
+	file *document `yaml:"-"` // of a spec that needs tuning
 }
 
 // Privacy is the budget of the run.
@@ -249,12 +255,18 @@ func DefaultPrototypes() *Prototypes {
 
 func (r *RunSpec) fill() {
 	r.Data.fill()
-	words(&r.Privacy.Adjacency, &r.Adapter.Kind, &r.Adapter.Nonlinearity, &r.Finetune.Optimizer, &r.Sample.Sampler, &r.Evaluate.Choose)
+	words(&r.Defaults, &r.Privacy.Adjacency, &r.Adapter.Kind, &r.Adapter.Nonlinearity, &r.Finetune.Optimizer, &r.Sample.Sampler, &r.Evaluate.Choose)
 	if r.Teacher != nil {
 		words(&r.Teacher.PublicImages)
 	}
 	if r.Direct != nil {
 		words(&r.Direct.Kind)
+		if r.NeedsTuning() { // the tuned values are a generator's
+			r.Defaults = ""
+		}
+	}
+	if r.NeedsTuning() {
+		return
 	}
 	if r.Adapter.Kind == "none" {
 		r.Adapter.Targets = nil // the class embedding alone is trained
@@ -275,9 +287,12 @@ func (r *RunSpec) fill() {
 func (r *RunSpec) Validate() error {
 	var c checker
 	c.name("name", r.Name)
+	c.require("defaults", r.Defaults == "" || r.NeedsTuning(), "must be tuned or left out, not %q", r.Defaults)
 	r.Data.check(&c)
-	r.checkAttributes(&c)
-	r.checkRegions(&c)
+	if !r.NeedsTuning() {
+		r.checkAttributes(&c)
+		r.checkRegions(&c)
+	}
 	c.require("data.kind", !r.Data.Drawn() || r.Data.DrawnForRuns(),
 		"is %s, which is for pre-training; a run fine-tunes on images of its own or on drawn-private", r.Data.Kind)
 	c.require("data.images", len(r.Data.Images) == 0 || r.Data.Kind != KindIdx, "is for pre-training; a run reads MNIST's file names in its folder")
@@ -285,6 +300,10 @@ func (r *RunSpec) Validate() error {
 	c.positive("data.nominal_size", r.Data.NominalSize, maxImages)
 	c.require("base", r.Base != "", "must name a model folder or a shipped base such as builtin:demo")
 	r.Privacy.check(&c, r.Data)
+	if r.NeedsTuning() { // WithTuned checks the rest
+		r.checkTuningInputs(&c)
+		return c.err()
+	}
 	if r.Prototypes != nil {
 		r.Prototypes.check(&c)
 	}

@@ -60,11 +60,19 @@ func (r *RunSpec) hasModelToScore() bool {
 	return len(r.Evaluate.Classifiers) > 0 || (len(r.Data.Attributes) > 0 || r.Data.Annotations != nil) && len(r.JointData().ClassNames) == 1
 }
 
-// checkParts checks how the units are divided.
-func (r *RunSpec) checkParts(c *checker) {
+// checkDataShare checks that units are left to train on.
+func (r *RunSpec) checkDataShare(c *checker) {
 	c.require("data_share", r.DataShare > 0 && r.DataShare <= 1, "must be more than 0 and at most 1, not %v", r.DataShare)
 	if r.Score != nil {
 		r.Score.check(c)
+	}
+	c.require("data_share", r.Nominal() > 0, "leaves none of the %d declared %s to train on", r.Data.NominalSize, r.Data.counted())
+}
+
+// checkParts checks how the units are divided.
+func (r *RunSpec) checkParts(c *checker) {
+	r.checkDataShare(c)
+	if r.Score != nil {
 		if r.Score.TestImages {
 			c.require("score.held_out", r.Score.HeldOut == DefaultScore().HeldOut, "has no effect with score.test_images: leave one of them out")
 			c.require("score.test_images", r.Data.Kind != KindFolder || r.Data.Split.HasTest(), "needs data.split to declare the test images")
@@ -72,7 +80,6 @@ func (r *RunSpec) checkParts(c *checker) {
 		c.require("score.held_out", r.Score.TestImages || r.NominalHeldOut() > 0, "leaves none of the %d declared %s to be held out", r.Data.NominalSize, r.Data.counted())
 		c.require("score", r.hasModelToScore(), "counts what the first of evaluate.classifiers gets right, and there is none")
 	}
-	c.require("data_share", r.Nominal() > 0, "leaves none of the %d declared %s to train on", r.Data.NominalSize, r.Data.counted())
 	c.require("finetune.batch", r.Nominal() == r.Data.NominalSize || r.Finetune.Batch <= r.Nominal(),
 		"must be at most the %d %s that data_share and score leave of data.nominal_size, not %d", r.Nominal(), r.Data.counted(), r.Finetune.Batch)
 }

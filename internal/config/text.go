@@ -46,7 +46,7 @@ const (
 // their values; then, by name, each later key that differs from its default. So a key that a
 // version adds changes the text of those configs alone that use it, and an earlier version
 // reads all others. It follows that a default never changes: what a file does not say has one
-// meaning for ever. Better values for new configs are for `dploda init` to write.
+// meaning for ever. Tuned values are filled in before a spec has a text (see WithTuned).
 //
 // Sections that a config may leave out have in defaults the values that their keys begin with.
 func textOf(spec, defaults any, first map[string]string) yaml.MapSlice {

@@ -53,7 +53,7 @@ func TestHabitsThatDoNoHarm(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		if diff := cmp.Diff(want, got); diff != "" {
+		if diff := cmp.Diff(want, got, valuesOnly); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
 	}
@@ -77,7 +77,7 @@ func TestTextIsTakenAsWritten(t *testing.T) {
 			t.Errorf("%s became %q and %q", name, spec.Data.Folder, spec.Data.ClassNames)
 		}
 		again := mustParse(t, string(spec.Resolved()), nil)
-		if diff := cmp.Diff(spec, again); diff != "" {
+		if diff := cmp.Diff(spec, again, valuesOnly); diff != "" {
 			t.Errorf("%s, from the resolved config: %s", name, diff)
 		}
 	}

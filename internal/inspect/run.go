@@ -111,7 +111,11 @@ func (f *configFacts) title() string {
 }
 
 func (f *configFacts) rows(t *terminal.Table) {
-	t.Row("sha256", "%s", f.Hash)
+	if f.Hash == "" {
+		t.Row("defaults", "tuned; 'dploda run %s --dry-run' prints all values", terminal.Quote(f.Path))
+	} else {
+		t.Row("sha256", "%s", f.Hash)
+	}
 	if f.Kind == "run-config" {
 		t.Row("base", "%s", f.Base)
 		t.Row("budget", "ε %g at δ %g", f.Epsilon, f.Delta)
@@ -143,10 +147,14 @@ func inspectConfig(path string) (facts, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &configFacts{
-		header: header{"run-config", path}, Name: r.Name, Hash: r.Hash(), Base: r.Base,
-		Epsilon: r.Privacy.Epsilon, Delta: r.Privacy.Delta, Resolved: string(r.Resolved()),
-	}, nil
+	f := &configFacts{
+		header: header{"run-config", path}, Name: r.Name, Base: r.Base, Epsilon: r.Privacy.Epsilon, Delta: r.Privacy.Delta,
+	}
+	if !r.NeedsTuning() { // which may take a download
+		f.Hash = r.Hash()
+		f.Resolved = string(r.Resolved())
+	}
+	return f, nil
 }
 
 // metricsFacts is metrics.jsonl.

@@ -47,6 +47,9 @@ func ResolveAt(spec *config.RunSpec, base string) (*Plan, error) {
 
 // Load is ResolveAt without the noise of DP-SGD, which depends on ε: calibrate adds it.
 func Load(spec *config.RunSpec, source string) (*Plan, error) {
+	if spec.NeedsTuning() {
+		return nil, config.ErrNeedsTuning
+	}
 	if err := stored.RefuseRun(spec); err != nil {
 		return nil, err
 	}
@@ -58,6 +61,15 @@ func LoadFinished(spec *config.RunSpec, source string) (*Plan, error) {
 	if !spec.HasBase() {
 		return New(spec, nil)
 	}
+	base, err := LoadBase(spec, source)
+	if err != nil {
+		return nil, err
+	}
+	return New(spec, base)
+}
+
+// LoadBase loads a run's base from where it lies, at the run's shape.
+func LoadBase(spec *config.RunSpec, source string) (*pretrained.Base, error) {
 	base, err := pretrained.Load(source)
 	if err != nil {
 		return nil, err
@@ -66,7 +78,7 @@ func LoadFinished(spec *config.RunSpec, source string) (*Plan, error) {
 	if base, err = base.ForThumbnails(spec.Image, spec.Thumbnail); err != nil {
 		return nil, fmt.Errorf("image: %w", err)
 	}
-	return New(spec, base)
+	return base, nil
 }
 
 // New is Load with the base at hand.

@@ -27,6 +27,7 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/setup/draft"
 	"github.com/dploda/dploda/internal/statedir"
 )
 
@@ -142,6 +143,9 @@ func child() error {
 func coordinate(ctx context.Context, folder string) error {
 	spec, err := config.LoadRun(flag.Arg(0))
 	if err != nil {
+		return err
+	}
+	if spec, err = draft.Tune(spec, spec.Base); err != nil {
 		return err
 	}
 	spec.Workers.Count, spec.Workers.Min, spec.Workers.Threads, spec.Workers.Processes = *workers, *workers, 0, *workers > 1

@@ -76,6 +76,9 @@ func resolve(e *jobs.Submit, text string) (models []string, err error) {
 		if err != nil {
 			return nil, err
 		}
+		if spec.NeedsTuning() { // the log holds values, so that no machine derives its own
+			return nil, config.ErrNeedsTuning
+		}
 		if e.TestSeed != nil && !spec.Data.Public {
 			return nil, fmt.Errorf("a test seed makes the noise predictable, so it needs data.public: true, which says that the images are no secret")
 		}

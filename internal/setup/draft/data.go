@@ -56,7 +56,7 @@ func (d *draft) readOff() string {
 			keys = append(keys, k.name)
 		}
 	}
-	return strings.Join(keys, ", ") + ",\n  # class_names, transform and, above, image"
+	return strings.Join(keys, ", ") + ",\n  # class_names, transform and, below, image"
 }
 
 // surveyData begins a draft with what a folder holds.

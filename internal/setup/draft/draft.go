@@ -117,9 +117,10 @@ type draft struct {
 	// nominal is public; all settings follow from it and never from the counts.
 	nominal   int
 	transform config.Transform
-	undecided []string       // the settings that a few units decide
-	settings  config.RunSpec // the sections that recommend fills in
-	notes     []string       // for the owner
+	undecided []string        // the settings that a few units decide
+	settings  config.RunSpec  // the sections that recommend fills in
+	tuned     *config.RunSpec // what Tune gives these sections; the config writes where settings differs
+	notes     []string        // for the owner
 	box       [2]int
 	sites     *config.Sites // nil until a joint run is settled
 }
@@ -229,7 +230,9 @@ func (d *draft) decide(ctx context.Context) error {
 	if err := d.useTestImages(); err != nil {
 		return err
 	}
-	return d.fitToNoise(ctx)
+	err := d.fitToNoise(ctx)
+	d.tuned = d.settings.Clone()
+	return err
 }
 
 // plan is that of the config as it stands.
@@ -318,6 +321,9 @@ func (d *draft) parse() (*config.RunSpec, error) {
 		return nil, terminal.Usage(fmt.Errorf("the names of the %s classes in %s do not fit into a config file of %d bytes; join classes", terminal.Grouped(len(d.found.Classes)), d.found.Folder, config.MaxFile))
 	}
 	spec, err := config.ParseRun("run.yaml", text, nil)
+	if err == nil {
+		spec, err = spec.WithTuned(d.tuned)
+	}
 	if err != nil {
 		return nil, terminal.Usage(fmt.Errorf("no config can be written for %s: %w", d.found.Folder, err))
 	}

@@ -395,7 +395,7 @@ func TestDraftRefuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.base, d.Name, d.Epsilon, d.Delta = base, "x", 8, 1e-5
-	d.settings.Finetune.TimeRange = []float64{0, 1}
+	d.tuned = &d.settings
 	if _, err := d.parse(); err == nil || !strings.Contains(err.Error(), "the names of the 60,000 classes in") || !strings.Contains(err.Error(), "join classes") {
 		t.Errorf("60,000 classes: %v", err)
 	}

@@ -2,11 +2,13 @@ package draft
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/nn/vit"
+	"github.com/dploda/dploda/internal/phase"
 )
 
 const (
@@ -79,13 +81,32 @@ func (d *draft) downloadEncoder() error {
 	return nil
 }
 
-// addEncoder puts the draft's encoder into its guide.
-func (d *draft) addEncoder(steps int) error {
-	s := &d.settings
-	s.Guide.Encoder, s.EncoderFolder = d.encoder.name, d.encoder.folder
-	s.Guide.Steps, s.Guide.EncoderSteps, s.Guide.FastSteering = s.Guide.Steps*3/2, steps, true
-	s.Sample.RefineNoise, s.Sample.SteerAgain = 0, false // their gain is measured only without the encoder
-	d.notes = append(d.notes, fmt.Sprintf("the guide uses DINOv2 (%s), which must not have seen your images; %s images take %d steps each",
-		d.encoder.description, terminal.Grouped(s.Sample.Images), steps))
-	return divideBudget(d.run())
+// withEncoder changes the tuned settings of a run with a guide to those for an encoder.
+func withEncoder(r *phase.Run, encoder string) error {
+	g := r.Spec.Guide
+	g.Encoder = encoder
+	g.Steps = g.Steps * 3 / 2
+	g.EncoderSteps = usualEncoderSteps
+	g.FastSteering = true
+	// The refinement's gain is measured only without the encoder.
+	r.Spec.Sample.RefineNoise = 0
+	r.Spec.Sample.SteerAgain = false
+	return divideBudget(r)
+}
+
+// addEncoder puts the draft's encoder into its guide, for an allocation.
+func (d *draft) addEncoder(ctx context.Context, a allocation) error {
+	d.settings.EncoderFolder = d.encoder.folder
+	if err := withEncoder(d.run(), d.encoder.name); err != nil {
+		return err
+	}
+	if err := d.fitToNoise(ctx); err != nil {
+		return err
+	}
+	d.tuned = d.settings.Clone()
+	d.settings.Guide.EncoderSteps = a.encoderSteps
+	d.notes = append(d.notes, fmt.Sprintf(
+		"the guide uses DINOv2 (%s), which must not have seen your images; %s images take %d steps each",
+		d.encoder.description, terminal.Grouped(a.images), a.encoderSteps))
+	return nil
 }

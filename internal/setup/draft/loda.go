@@ -22,7 +22,8 @@ func lodaAlone(s *config.RunSpec, grouped bool) {
 		signalForRate, signalForRank = 60_000, 500_000
 	)
 	a, f, signal := &s.Adapter, &s.Finetune, float64(s.Nominal())*s.Privacy.Epsilon
-	s.Mixture, s.Guide = nil, nil
+	s.Mixture, s.Guide, s.Regions = nil, nil, nil
+	f.LabelDrop = 0 // sampling uses no guidance
 	if a.ClassMultiplier = 16; signal >= signalForRank {
 		a.Rank, a.Alpha = 8, 8
 	}

@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/method/guide"
 	"github.com/dploda/dploda/internal/method/mixture"
 	"github.com/dploda/dploda/internal/method/mixture/latent"
@@ -17,7 +16,7 @@ import (
 // Recommend gives a config the generator that init would write, and keeps its sample.images, evaluate and score.
 func Recommend(spec *config.RunSpec, base *pretrained.Base) error {
 	images, evaluate := spec.Sample.Images, spec.Evaluate
-	if err := recommend(&phase.Run{Spec: spec, Base: base, Classes: inputs.ClassNames(spec.Data), Attributes: spec.Data.Attributes.Schema(), Regions: spec.Data.Annotations.Schema()}, spec.Data.Grouped()); err != nil {
+	if err := recommend(runOf(spec, base), spec.Data.Grouped()); err != nil {
 		return err
 	}
 	spec.Sample.Images, spec.Evaluate = images, evaluate
@@ -30,7 +29,7 @@ func recommendScore(r *phase.Run, testUnits int, grouped, joint bool) {
 }
 
 // recommend decides which methods a new config combines, and their settings: a mixture whose samples
-// a guide and the adapters refine. It fills in r.Spec, which run.yaml.tmpl prints, from public values
+// a guide and the adapters refine. It fills in r.Spec from public values
 // alone: the base, the number of classes, the nominal size and (ε, δ).
 func recommend(r *phase.Run, grouped bool) error {
 	s, choose := r.Spec, withoutGuide
@@ -40,7 +39,12 @@ func recommend(r *phase.Run, grouped bool) error {
 	a, f := &s.Adapter, &s.Finetune
 	a.Kind, a.Rank, a.Alpha, a.Targets = "loda", 4, 4, []string{"conv"}
 	f.Copies, f.Clip, f.Beta1, f.TimePower = 1, 1e-3, 0.8, 1.25
-	s.Evaluate = config.Evaluate{Epochs: 8, Batch: 32, LearningRate: 2e-3, Replicas: 8, Augment: true, LabelSmoothing: 1e-9}
+	e := &s.Evaluate
+	e.Epochs = 8
+	e.Batch = 32
+	e.LearningRate = 2e-3
+	e.Replicas = 8
+	e.LabelSmoothing = 1e-9
 	maxTime, err := diffusionTime(r, choose(r))
 
 	batch := max(1, min(f.Batch, s.Nominal()/3))
@@ -56,9 +60,10 @@ func recommend(r *phase.Run, grouped bool) error {
 }
 
 // enlarges reports that a guide can make larger images of the base's own.
-func (d *draft) enlarges() bool {
-	return d.Method != methodLoDA && d.base.Resizable() && guide.Fits(d.run())
-}
+func (d *draft) enlarges() bool { return d.base.Resizable() && d.guided() }
+
+// guided reports whether the run has a guide.
+func (d *draft) guided() bool { return d.Method != methodLoDA && guide.Fits(d.run()) }
 
 // withGuide gives most of the time to the guide, which adds most (docs/results). It returns
 // the most noise that the network is trained for. Source: trials on the sets of tools/suite.py.

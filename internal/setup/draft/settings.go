@@ -19,21 +19,19 @@ const maxSampleBytes = 5000 * 3 * 128 * 128
 func (d *draft) chooseSettings() error {
 	d.settings = config.RunSpec{Data: config.Data{NominalSize: d.nominal, Public: d.Public, Attributes: d.found.Attributes, Annotations: d.annotations()}, Privacy: config.Privacy{Epsilon: d.Epsilon, Delta: d.Delta}, Sites: d.sites}
 	r := d.run()
-	if err := recommend(r, d.grouping != dataset.Grouping{}); err != nil {
-		return err
-	}
-	if d.Method == methodLoDA {
-		lodaAlone(&d.settings, d.grouping != dataset.Grouping{})
-	}
-	if d.found.Annotations != nil && d.settings.Guide == nil {
+	if d.found.Annotations != nil && !d.guided() {
 		if err := d.leaveOutAnnotations(); err != nil {
 			return err
 		}
 		return d.chooseSettings()
 	}
+	if d.Method != methodLoDA {
+		d.settings.Mixture = config.DefaultMixture()
+	}
 	recommendScore(r, d.testUnits, d.grouping != dataset.Grouping{}, d.Proposal)
-	d.settings.Sample.Images = d.boundImages(d.settings.Sample.Images)
-	return nil
+	err := setTuned(r, d.grouped())
+	d.tuned = d.settings.Clone()
+	return err
 }
 
 // run shares the draft's settings.
@@ -57,18 +55,14 @@ func (d *draft) with(ctx context.Context, a allocation) (*draft, error) {
 	if d.notes = slices.Clone(d.notes); a == usual {
 		return d, nil
 	}
+	d.settings = *d.settings.Clone()
 	s := &d.settings
-	if s.Sample.Images = a.images; s.Guide != nil {
-		s.Mixture, s.Guide = new(*s.Mixture), new(*s.Guide)
-	}
-	if s.Regions != nil {
-		s.Regions = new(*s.Regions)
-	}
 	if a.encoder {
-		if err := d.addEncoder(a.encoderSteps); err != nil {
+		if err := d.addEncoder(ctx, a); err != nil {
 			return nil, err
 		}
 	}
+	s.Sample.Images = a.images
 	switch {
 	case a.layouts:
 		if err := drawLayouts(d.run(), a.gradients); err != nil {
@@ -79,6 +73,8 @@ func (d *draft) with(ctx context.Context, a allocation) (*draft, error) {
 		s.Finetune = scaleTraining(s.Finetune, a.gradients, d.allUnits(), maxLoDASteps)
 	case a.gradients != usual.gradients:
 		s.Finetune = scaleTraining(s.Finetune, a.gradients, d.allUnits(), maxSteps)
+	default:
+		return d, nil
 	}
 	err := d.fitToNoise(ctx)
 	if a.layouts {
@@ -87,19 +83,22 @@ func (d *draft) with(ctx context.Context, a allocation) (*draft, error) {
 	return d, err
 }
 
-func (d *draft) boundImages(images int) int {
-	return max(min(images, maxSampleBytes/d.base.Codec().Size()/100*100), 10*len(d.classes()))
+// boundImages keeps a number of synthetic images within maxSampleBytes, with ten for each class.
+func boundImages(r *phase.Run, images int) int {
+	return max(min(images, maxSampleBytes/r.Base.Codec().Size()/100*100), 10*len(r.Classes))
 }
 
+func (d *draft) boundImages(images int) int { return boundImages(d.run(), images) }
+
 func (d *draft) fitToNoise(ctx context.Context) error {
-	if d.Method == methodLoDA {
-		return ctx.Err()
-	}
 	return cmp.Or(fitToNoise(&d.settings, d.plan), ctx.Err())
 }
 
 // fitToNoise chooses what depends on the calibrated noise of DP-SGD. plan is that of s as it stands.
 func fitToNoise(s *config.RunSpec, plan func() (*runplan.Plan, error)) error {
+	if s.Mixture == nil { // lodaAlone has its own rule for the rate
+		return nil
+	}
 	r, err := plan()
 	if err != nil {
 		return err

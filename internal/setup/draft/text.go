@@ -4,6 +4,7 @@ import (
 	"cmp"
 	_ "embed"
 	"fmt"
+	"reflect"
 	"strconv"
 	"strings"
 	"text/template"
@@ -21,7 +22,7 @@ import (
 var runTemplate string
 
 var runYAML = template.Must(template.New("run.yaml").Funcs(template.FuncMap{
-	"quote": yamlQuote, "names": yamlNames, "number": func(x float64) string { return strconv.FormatFloat(x, 'g', -1, 64) },
+	"quote": yamlQuote, "names": yamlNames, "written": yamlWritten, "number": func(x float64) string { return strconv.FormatFloat(x, 'g', -1, 64) },
 }).Parse(runTemplate + dataTemplate))
 
 // values are what the template names.
@@ -30,7 +31,8 @@ type values struct {
 	Base                       *pretrained.Base
 	Image, Thumbnail           []int
 	Public, Files, Few         bool
-	OneClass                   bool // in the synthetic images
+	Tuned                      bool              // the config leaves its tuned values out
+	Sections                   map[string]string // the written keys of each tuned section
 	Classes                    []string
 	Data                       dataValues
 	Transform                  config.Transform
@@ -47,13 +49,58 @@ func (d *draft) text() []byte {
 		Public: d.Public, Files: d.found.Kind == config.KindFolder,
 		Data:    d.dataValues(),
 		Classes: d.found.Classes, Transform: d.transform, Nominal: d.nominal, Epsilon: d.Epsilon, Delta: d.Delta,
-		Settings: d.settings, Few: d.nominal < fewImages, OneClass: len(d.classes()) == 1,
+		Settings: d.settings, Few: d.nominal < fewImages,
+		Tuned: !d.Proposal, Sections: d.writtenSections(),
 	})
 	if err != nil {
 		panic(err) // the template fits its values
 	}
 	return append([]byte(b.String()), d.sitesText()...)
 }
+
+// writtenSections returns each tuned section as YAML on one line, with its decisions and the keys that differ from
+// their defaults. A proposal has fixed defaults, since sites agree on values.
+func (d *draft) writtenSections() map[string]string {
+	defaults := d.tuned
+	if d.Proposal {
+		defaults, _, _ = config.Defaults()
+	}
+	unsaid := map[string]string{}
+	for _, k := range defaults.TunedKeys() {
+		unsaid[k.Path] = k.Text()
+	}
+	delete(unsaid, "sample.images")
+	pairs := map[string][]string{}
+	if encoder := d.settings.Encoder(); encoder != "" {
+		pairs["guide"] = []string{"encoder: " + yamlQuote(encoder)}
+	}
+	sections := map[string]string{}
+	for _, k := range d.settings.TunedKeys() {
+		section, key, _ := strings.Cut(k.Path, ".")
+		if k.Text() != unsaid[k.Path] {
+			pairs[section] = append(pairs[section], key+": "+k.Text())
+		}
+		sections[section] = "{" + strings.Join(pairs[section], ", ") + "}"
+	}
+	return sections
+}
+
+// yamlWritten returns a transform's steps as YAML on one line.
+func yamlWritten(t config.Transform) string {
+	var pairs []string
+	for _, k := range config.Keys(&t) {
+		switch {
+		case k.Value.IsZero():
+		case k.Value.Kind() == reflect.String && strings.ContainsFunc(k.Value.String(), isNoLetter):
+			pairs = append(pairs, k.Path+": "+yamlQuote(k.Value.String()))
+		default:
+			pairs = append(pairs, k.Path+": "+k.Text())
+		}
+	}
+	return "{" + strings.Join(pairs, ", ") + "}"
+}
+
+func isNoLetter(r rune) bool { return !unicode.IsLetter(r) }
 
 // fewImages is a nominal size below which no setting makes up for the noise at usual ε.
 const fewImages = 3000

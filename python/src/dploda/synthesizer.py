@@ -342,7 +342,7 @@ class Synthesizer:
         if not self.class_names and "attributes" not in drafted["data"] and not classless:
             raise TypeError("the images have one label, so Synthesizer(...) needs class_names=; if it is a measurement, such as an age, pass bins=[40, 60] instead")
         spec = config.without_none(config.merge(drafted, self._keys | ({"base": drafted["base"]} if base else {})))
-        if encoder := drafted.get("guide", {}).get("encoder"):  # with its whole path, or pinned
+        if "guide" in spec and (encoder := drafted.get("guide", {}).get("encoder")):  # with its whole path, or pinned
             spec["guide"]["encoder"] = encoder
         elif "guide" not in drafted and self._keys.get("guide") == {"encoder": None}:
             del spec["guide"]

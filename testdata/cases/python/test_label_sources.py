@@ -109,7 +109,7 @@ def test_a_config_without_a_version_keeps_its_labels() -> None:
     workbook(whole_years, age=[17.6, 12.2], found=["mass", "Mass|Edema"])
     assert read(None, "--bins", "age=18", "--values", "found=Mass,Edema")[0] == {"age": "<18", "Mass": "1", "Edema": "0"}
     config = pathlib.Path("run.yaml")
-    config.write_text(config.read_text().replace("    version: 2\n", ""))
+    config.write_text(config.read_text().replace(", version: 2", ""))
     assert files()[0]["labels"] == {"dx": "a", "age": "18+", "Mass": "0", "Edema": "0"}
 
 
