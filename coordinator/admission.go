@@ -34,6 +34,11 @@ func (c *Coordinator) admit(ctx context.Context, term uint64) error {
 	if err != nil {
 		return err
 	}
+	if p.admit.Exchange != nil {
+		if err := c.store.RequireLogVersion(); err != nil {
+			return err
+		}
+	}
 	if c.opt.Keep != nil {
 		if err := c.opt.Keep(); err != nil {
 			return err

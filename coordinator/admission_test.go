@@ -20,7 +20,7 @@ func register(t testing.TB, dir, name string, epsilonMicro uint64) {
 	t.Helper()
 	onSite(t, dir, func(s *Store) error {
 		return s.Propose(func(prev ledger.Hash) ledger.Entry {
-			r := domain.Register(name, ledger.Budget{EpsilonMicro: epsilonMicro, DeltaNumerator: 1, DeltaExponent: 5}, 0, ledger.UnitImage, ledger.AddRemove)
+			r := domain.Register(name, ledger.Budget{EpsilonMicro: epsilonMicro, DeltaNumerator: 1, DeltaExponent: 5}, ledger.UnitImage, ledger.AddRemove)
 			r.Prev = prev
 			return r
 		})
@@ -83,7 +83,7 @@ func TestASecondRunCannotExceedTheBudget(t *testing.T) {
 	register(t, dir, "patients", 2_000_000)
 	first := private(t, dir, 1, "patients", "a", "b", "c", "gone since")
 	first.mustRun()
-	if d, _ := siteView(t, dir).Domain("patients"); !d.Charged || d.Spent == 0 {
+	if d, _ := siteView(t, dir).Domain("patients"); !d.Charged {
 		t.Fatalf("the run charged nothing: %+v", d)
 	}
 	for n := byte(2); ; n++ { // fill the domain
@@ -169,7 +169,7 @@ func TestRunsDeclaredFirstCompose(t *testing.T) {
 		}
 		view := siteView(t, dir)
 		for i, r := range view.Runs {
-			if byFilter := r.Admit.Declared == 0; byFilter != (spend && i > 0) {
+			if later := r.Admit.Declared == 0; later != (spend && i > 0) {
 				t.Errorf("run %d of %d declares %d", i+1, n, r.Admit.Declared)
 			}
 		}
@@ -328,13 +328,20 @@ func TestClosedRun(t *testing.T) {
 	register(t, dir, "patients", 30_000_000)
 	x := private(t, dir, 1, "patients", "a", "b")
 	stopAfter(x, "after commit", 1)
-	before, _ := siteView(t, dir).Domain("patients")
+	left := func() float64 {
+		view := siteView(t, dir)
+		balance, err := domain.Left(view, view.Domains[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		return balance.Fraction
+	}
+	before := left()
 	for range 2 { // the second time finds it closed
 		onSite(t, dir, func(s *Store) error { return s.CloseRun(x.id.ID) })
 	}
-	after, _ := siteView(t, dir).Domain("patients")
-	if after.Used >= before.Used || after.Used != after.Spent || after.Spent != before.Spent || before.Spent == 0 {
-		t.Errorf("closing leads from %+v to %+v", before, after)
+	if after := left(); after <= before || after >= 1 {
+		t.Errorf("closing leads from %v to %v of the budget", before, after)
 	}
 	if _, err := os.Stat(keyPath(dir, x.id.ID)); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the closed run's secret: %v", err)
@@ -357,7 +364,7 @@ func TestADomainsDeltaIsSmall(t *testing.T) {
 		dir := memoryDir(t)
 		onSite(t, dir, func(s *Store) error {
 			return s.Propose(func(prev ledger.Hash) ledger.Entry {
-				r := domain.Register("patients", ledger.Budget{EpsilonMicro: 8e6, DeltaNumerator: 1, DeltaExponent: exponent}, 0, ledger.UnitImage, ledger.AddRemove)
+				r := domain.Register("patients", ledger.Budget{EpsilonMicro: 8e6, DeltaNumerator: 1, DeltaExponent: exponent}, ledger.UnitImage, ledger.AddRemove)
 				r.Prev = prev
 				return r
 			})

@@ -218,8 +218,8 @@ func TestACarriedSiteKnowsItsImages(t *testing.T) {
 			view := r.store.View()
 			d, _ := view.Domain("patients")
 			was, _ := before.Domain("patients")
-			if err != nil || len(d.Versions) != len(was.Versions)+i+1 || d.Spent != was.Spent || d.Used <= was.Used {
-				t.Errorf("%s: %v; versions %v, spent %d of %d, used %d", r.name, err, d.Versions, d.Spent, was.Spent, d.Used)
+			if err != nil || len(d.Versions) != len(was.Versions)+i+1 || d.Charged != was.Charged || len(view.Runs) != len(before.Runs)+i+1 {
+				t.Errorf("%s: %v; versions %v, %d runs", r.name, err, d.Versions, len(view.Runs))
 			}
 			if err := open(byte(20+i), "others", "c", "d"); err == nil || !strings.Contains(err.Error(), `belong to data domain "patients"`) {
 				t.Errorf("%s: images of another domain: %v", r.name, err)

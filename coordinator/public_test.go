@@ -427,7 +427,7 @@ func TestPublicPhasesRefusePrivateImages(t *testing.T) {
 		}
 	}
 	err := r.store.Propose(func(prev ledger.Hash) ledger.Entry {
-		d := domain.Register("pictures", ledger.Budget{EpsilonMicro: 20e6, DeltaNumerator: 1, DeltaExponent: 5}, 0, ledger.UnitImage, ledger.AddRemove)
+		d := domain.Register("pictures", ledger.Budget{EpsilonMicro: 20e6, DeltaNumerator: 1, DeltaExponent: 5}, ledger.UnitImage, ledger.AddRemove)
 		d.Prev = prev
 		return d
 	})

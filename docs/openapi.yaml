@@ -526,7 +526,6 @@ components:
         delta: {type: number}
         unit: {enum: [image, group]}
         adjacency: {enum: [add-remove, replace-one]}
-        order: {type: number, description: "of the privacy filter; without it, chosen from ε and δ"}
 
     Revision:
       type: object

@@ -348,7 +348,7 @@ func TestPublicRunsLeaveThePrivateFolderAlone(t *testing.T) {
 	}{{"", []string{config}}, {"/public", []string{config, "--data", "/public"}}, {private, []string{"testdata/private.yaml"}}} {
 		f := newFakeCluster(t)
 		f.mu.Lock()
-		err := domain.Try(&f.ledger, domain.Register("patients", ledger.Budget{EpsilonMicro: 10e6, DeltaNumerator: 1, DeltaExponent: 5}, 0, ledger.UnitImage, ledger.AddRemove))
+		err := domain.Try(&f.ledger, domain.Register("patients", ledger.Budget{EpsilonMicro: 10e6, DeltaNumerator: 1, DeltaExponent: 5}, ledger.UnitImage, ledger.AddRemove))
 		if f.mu.Unlock(); err != nil {
 			t.Fatal(err)
 		}

@@ -138,7 +138,6 @@ func newDomainRegister() *cobra.Command {
 	cmd.Flags().Float64Var(&spec.Delta, "delta", 0, "δ, below one over the number of images")
 	cmd.Flags().StringVar(&spec.Unit, "unit", "image", "what is protected: image or group")
 	cmd.Flags().StringVar(&spec.Adjacency, "adjacency", "add-remove", "data sets compared: add-remove or replace-one")
-	cmd.Flags().Float64Var(&spec.Order, "order", 0, "Rényi order of the filter for runs after the first charge, in tenths (default: chosen from ε and δ)")
 	return cmd
 }
 

@@ -33,13 +33,13 @@ func TestAnAnswerIsRecalledForItsOwnQuestionAlone(t *testing.T) {
 	}
 	for range 2 {
 		for i, q := range questions {
-			if got := m.recall(q.steps, q.delta, q.tolerance, compute); got != float64(i+1) {
+			if got := m.recall([]any{q.steps, q.delta, q.tolerance}, compute); got != float64(i+1) {
 				t.Errorf("question %d gets the answer to question %v", i+1, got)
 			}
 		}
 	}
 	for i := range mostAnswers {
-		m.recall(nil, float64(i), roughly, compute)
+		m.recall([]any{i}, compute)
 	}
 	if len(m.known) > mostAnswers {
 		t.Errorf("%d answers are kept", len(m.known))

@@ -10,4 +10,7 @@
 // chooses the lattice. RDPEpsilon, by Rényi divergences, is independent of all of
 // them and stands beside every ε as a cross-check. That the pairs dominate
 // a step is proved in docs/mechanism.md, "Accounting".
+//
+// Slack, Surplus and Price compare two compositions at every ε, for runs that are chosen after
+// earlier outputs were seen.
 package account

@@ -126,7 +126,7 @@ func (m *Meter) along(d direction, c composition) float64 {
 		exact, rounded = append(exact, all), append(rounded, all)
 	}
 	if m.recalls {
-		return answers.recall(exact, m.delta, m.tolerance, func() float64 { return m.solve(d, exact, rounded) })
+		return answers.recall([]any{exact, m.delta, m.tolerance}, func() float64 { return m.solve(d, exact, rounded) })
 	}
 	return m.solve(d, exact, rounded)
 }

@@ -52,7 +52,7 @@ func TestParallelCompositionNeedsItsConditions(t *testing.T) {
 }
 
 func TestTheFilterCountsEachRunsDearerPart(t *testing.T) {
-	s := newSite(t, tenAtFive, ledger.AddRemove)
+	s := newStoredSite(t, tenAtFive, ledger.AddRemove)
 	first := s.admission(1, scored(30, 10)...)
 	expect := func(used, spent uint64) {
 		t.Helper()

@@ -28,56 +28,29 @@ func AccountantsAdjacency(a ledger.Adjacency) account.Adjacency {
 	return account.AddRemove
 }
 
-// standardOrder is that of a domain without a limit, whose filter is not used.
-const standardOrder ledger.Order = 20
+// unusedOrder stands in the entry of a domain without a Rényi filter.
+const unusedOrder ledger.Order = 20
 
-// Register returns the entry that registers a domain; the caller sets Prev. An
-// order of 0 leaves its choice to the accountant.
-func Register(name string, b ledger.Budget, order ledger.Order, unit ledger.Unit, a ledger.Adjacency) ledger.Register {
-	switch {
-	case b.EpsilonMicro == ledger.Unlimited:
-		order = standardOrder
-	case order == 0:
-		order = ledger.Order(account.FilterOrder(b.Epsilon(), b.Delta()))
+// Register returns the entry that registers a domain; the caller sets Prev.
+func Register(name string, b ledger.Budget, unit ledger.Unit, a ledger.Adjacency) ledger.Register {
+	return ledger.Register{Domain: name, Budget: b, Order: unusedOrder, Unit: unit, Adjacency: a}
+}
+
+// Revise returns the entry that raises a domain's budget; the caller sets Prev.
+func Revise(d ledger.DomainView, b ledger.Budget, reason string) ledger.Revise {
+	r := ledger.Revise{Domain: d.Register.Domain, Budget: b, Limit: d.Limit, Reason: reason}
+	if d.Filtered {
+		r.Limit = uint64(filterLimit(b, d.Register.Order))
 	}
-	return ledger.Register{Domain: name, Budget: b, Order: order, Limit: Limit(b, order), Unit: unit, Adjacency: a}
+	return r
 }
 
 // RegisterPublic is Register for the one run on images declared public that the
 // domain is made for.
 func RegisterPublic(run ledger.RunID, b ledger.Budget, unit ledger.Unit, a ledger.Adjacency) ledger.Register {
-	r := Register(ledger.PublicPrefix+run.String(), b, 0, unit, a)
+	r := Register(ledger.PublicPrefix+run.String(), b, unit, a)
 	r.Public = true
 	return r
-}
-
-// Limit returns the limit of b's filter at the order, rounded down; 0 if b has
-// no limit, for then nothing is decided by it.
-func Limit(b ledger.Budget, order ledger.Order) uint64 {
-	if b.EpsilonMicro == ledger.Unlimited {
-		return 0
-	}
-	return uint64(limit(b, order))
-}
-
-// limit is at most 1000 nats, whatever the budget: it fits.
-func limit(b ledger.Budget, order ledger.Order) float64 {
-	return math.Min(account.FilterLimit(b.Epsilon(), b.Delta(), float64(order)/10), 1000) / ledger.CostUnit
-}
-
-// Costs returns what one charge of each of phases costs a domain's filter,
-// rounded up. The greatest number stands for more than any domain allows.
-func Costs(phases []plan.Mechanism, d ledger.Register) []uint64 {
-	costs := make([]uint64, len(phases))
-	for i, m := range phases {
-		costs[i] = roundUp(cost(m, d))
-	}
-	return costs
-}
-
-// cost is Costs before rounding.
-func cost(m plan.Mechanism, d ledger.Register) float64 {
-	return account.Divergence(m.SampleRate(), m.NoiseMultiplier(), float64(d.Order)/10, AccountantsAdjacency(d.Adjacency)) / ledger.CostUnit
 }
 
 // roundUp returns the least integer that is at least x and positive.
@@ -88,42 +61,41 @@ func roundUp(x float64) uint64 {
 	return max(1, uint64(math.Ceil(x)))
 }
 
-// Fill returns a with the numbers that its domain asks for: Costs and Declared.
+// Fill returns a with the numbers that its domain asks for: Costs, and Declared or Exchange.
 // The domain is as in view, which does not know a's run yet.
 func Fill(a ledger.Admit, view ledger.View) (ledger.Admit, error) {
 	d, ok := view.Domain(a.Domain)
 	if !ok {
 		return a, nil // the state machine says so
 	}
-	a.Costs = Costs(a.Phases, d.Register)
-	declared, err := declared(a, view, d)
-	if err == nil {
-		a.Declared = roundUp(declared)
+	a.Costs = slices.Repeat([]uint64{ledger.NoCost}, len(a.Phases))
+	a.Declared = 0
+	a.Exchange = nil
+	switch {
+	case !d.Charged || a.TestMode:
+		micro, err := declared(a, view, d)
+		a.Declared = roundUp(micro)
+		return a, err
+	case d.Filtered:
+		for i, e := range Granted(a.Phases) {
+			a.Costs[i] = roundUp(filterCost(e, d.Register))
+		}
+		return a, nil
 	}
-	if d.Charged {
-		a.Declared = 0
+	s, err := supplyOf(view, d)
+	if err == nil {
+		a.Exchange, err = s.exchange(GrantedCases(a.Phases))
 	}
 	return a, err
 }
 
-// declared is Admit.Declared before rounding.
+// declared returns Admit.Declared before rounding.
 func declared(a ledger.Admit, view ledger.View, d ledger.DomainView) (float64, error) {
-	if d.Charged || a.TestMode {
+	if a.TestMode {
 		return math.Inf(1), nil
 	}
-	e, err := epsilon(grantedIn(view, a.Domain).and(GrantedCases(a.Phases)), d.Budget.Delta(), d.Register.Adjacency)
+	e, err := epsilon(declaredCases(view, d).and(GrantedCases(a.Phases)), d.Budget.Delta(), d.Register.Adjacency)
 	return e * 1e6, err
-}
-
-// grantedIn returns what the runs of a domain that were not closed may be charged at most.
-func grantedIn(view ledger.View, domain string) Cases {
-	all := Cases{nil}
-	for _, r := range view.Runs {
-		if r.Admit.Domain == domain && !r.Closed {
-			all = all.and(GrantedCases(r.Admit.Phases))
-		}
-	}
-	return all
 }
 
 // Suits refuses a domain for a run whose noise is for another adjacency, and one whose δ
@@ -181,8 +153,7 @@ func Spent(r ledger.RunView) []account.Event {
 
 // Verify replays a ledger and recomputes every number that an accountant put
 // into it. It fails at the first entry that the state machine would not have
-// accepted, or whose budget's limit is above, or whose costs or declared ε are
-// below, what this accountant finds.
+// accepted, or whose numbers make a budget reach further than this accountant finds.
 func Verify(events [][]byte) (ledger.View, error) {
 	var m ledger.Machine
 	for i, raw := range events {
@@ -226,27 +197,21 @@ func check(e ledger.Entry, before *ledger.Machine) error {
 	return nil // what is not known is the state machine's to refuse
 }
 
-func checkLimit(name string, b ledger.Budget, order ledger.Order, claimed uint64) error {
-	if b.EpsilonMicro != ledger.Unlimited && float64(claimed) > limit(b, order)*(1+tolerance)+1 {
-		return fmt.Errorf("the filter of data domain %q has a larger limit than its budget gives", name)
-	}
-	return nil
-}
-
 func checkAdmit(a ledger.Admit, view ledger.View, d ledger.DomainView) error {
-	for i, m := range a.Phases {
-		if a.Costs[i] < roundUp(cost(m, d.Register)*(1-tolerance)) {
-			return fmt.Errorf("run %s claims that a charge of phase %q costs less than it does", a.Run, m.Phase)
-		}
-	}
-	declared, err := declared(a, view, d)
-	if err != nil {
+	if err := checkCosts(a, d.Register); err != nil {
 		return err
 	}
-	if !d.Charged && a.Declared < roundUp(declared*(1-tolerance)) {
-		return fmt.Errorf("run %s declares a smaller epsilon than the runs of data domain %q have with it", a.Run, a.Domain)
+	if d.Charged {
+		if a.Exchange == nil || a.TestMode {
+			return nil
+		}
+		return checkExchange(a, view, d)
 	}
-	return nil
+	micro, err := declared(a, view, d)
+	if err == nil && a.Declared < roundUp(micro*(1-tolerance)) {
+		err = fmt.Errorf("run %s declares a smaller epsilon than the runs of data domain %q have with it", a.Run, a.Domain)
+	}
+	return err
 }
 
 // Overdrawn reports that restorations counted more charges of a run than it was
@@ -259,15 +224,12 @@ func Overdrawn(r ledger.RunView) bool {
 type Spending struct {
 	// Granted is the ε of all charges that the runs may make which were declared
 	// before the first one, or that restorations counted beyond, and Spent of those that were made. Once a run was
-	// admitted later they claim nothing, and are NaN: the filter promises the
-	// budget.
+	// admitted later they claim nothing, and are NaN: only the budget
+	// is promised.
 	Granted, Spent float64
-	// UsedShare and SpentShare are parts of the filter's limit: of what is spent
+	// UsedShare and SpentShare are parts of a Rényi filter's limit: of what is spent
 	// or reserved and of what is spent.
 	UsedShare, SpentShare float64
-	// Closed says that no run can be admitted any more: what was declared before
-	// the first charge is above the filter's limit.
-	Closed bool
 	// Overdrawn: restorations counted charges beyond what the budget allows. It
 	// does not hold any more.
 	Overdrawn bool
@@ -275,14 +237,19 @@ type Spending struct {
 
 // Spend returns the spending of a registered domain.
 func Spend(view ledger.View, d ledger.DomainView) (Spending, error) {
-	s := Spending{Granted: math.NaN(), Spent: math.NaN(), Closed: d.Charged && d.Declared > d.Limit}
-	s.UsedShare, s.SpentShare = part(d.Used, d.Limit), part(d.Spent, d.Limit)
+	s := Spending{Granted: math.NaN(), Spent: math.NaN()}
+	s.UsedShare, s.SpentShare = filterShare(d.Used, d.Limit), filterShare(d.Spent, d.Limit)
 	var granted uint64
 	spent, most := Cases{nil}, Cases{nil}
 	overdrawn := false
 	for _, r := range view.Runs {
 		if r.Admit.Domain != d.Register.Domain {
 			continue
+		}
+		if r.Admit.Exchange != nil {
+			var err error
+			s.Overdrawn, err = overdrawnAfterExchange(view, d)
+			return s, err
 		}
 		if r.Admit.Declared == 0 {
 			s.Overdrawn = s.UsedShare > 1
@@ -315,12 +282,16 @@ func Spend(view ledger.View, d ledger.DomainView) (Spending, error) {
 	return s, err
 }
 
-func part(x, limit uint64) float64 {
-	if x == math.MaxUint64 || limit == 0 && x > 0 {
-		return math.Inf(1)
+// overdrawnAfterExchange reports whether restorations counted charges beyond a reserve for which
+// the domain's supply cannot pay.
+func overdrawnAfterExchange(view ledger.View, d ledger.DomainView) (bool, error) {
+	if newSupply(view, d, d.Exchange.Base, d.Exchange.Allowance).overdraft == nil {
+		return false, nil
 	}
-	if limit == 0 {
-		return 0
+	s, err := supplyOf(view, d)
+	if err != nil {
+		return false, err
 	}
-	return float64(x) / float64(limit)
+	slack, err := s.slack(Cases{nil}, 0)
+	return s.slackUnits(slack) > s.allowance-d.Slack, err
 }

@@ -20,8 +20,9 @@ func everyone(sigma int64, steps, reserve int) plan.Mechanism {
 }
 
 type site struct {
-	t testing.TB
-	m ledger.Machine
+	t      testing.TB
+	m      ledger.Machine
+	stored bool // its first runs name their costs
 }
 
 func (s *site) apply(e ledger.Entry) ledger.Answer {
@@ -42,7 +43,24 @@ func (s *site) must(e ledger.Entry) {
 
 func newSite(t testing.TB, b ledger.Budget, a ledger.Adjacency) *site {
 	s := &site{t: t}
-	s.must(Register("d", b, 0, ledger.UnitImage, a))
+	s.must(Register("d", b, ledger.UnitImage, a))
+	s.must(ledger.Attach{Prev: s.m.Head(), Domain: "d", Version: ledger.VersionID{1}})
+	return s
+}
+
+const storedOrder ledger.Order = 26
+
+func storedRegister(b ledger.Budget, a ledger.Adjacency) ledger.Register {
+	r := Register("d", b, ledger.UnitImage, a)
+	r.Order = storedOrder
+	r.Limit = uint64(filterLimit(b, storedOrder))
+	return r
+}
+
+// newStoredSite has a domain that was registered with a Rényi filter.
+func newStoredSite(t testing.TB, b ledger.Budget, a ledger.Adjacency) *site {
+	s := &site{t: t, stored: true}
+	s.must(storedRegister(b, a))
 	s.must(ledger.Attach{Prev: s.m.Head(), Domain: "d", Version: ledger.VersionID{1}})
 	return s
 }
@@ -57,6 +75,11 @@ func (s *site) admission(run byte, phases ...plan.Mechanism) ledger.Admit {
 	a, err := Fill(a, s.m.View())
 	if err != nil {
 		s.t.Fatal(err)
+	}
+	if d := s.domain(); s.stored && !d.Charged {
+		for i, e := range Granted(phases) {
+			a.Costs[i] = roundUp(filterCost(e, d.Register))
+		}
 	}
 	return a
 }
@@ -126,12 +149,12 @@ func TestSuitsRunsOfItsAdjacency(t *testing.T) {
 	}
 }
 
-// After the first charge the divergences of one order add up, and the machine
+// In a stored domain the divergences of one order add up, and the machine
 // refuses the run with which they would pass the limit: as many as a person
 // with pencil and the closed form α/(2σ²) finds.
 func TestLaterRunsPassTheFilter(t *testing.T) {
 	for _, adjacency := range []ledger.Adjacency{ledger.AddRemove, ledger.ReplaceOne} {
-		s := newSite(t, tenAtFive, adjacency)
+		s := newStoredSite(t, tenAtFive, adjacency)
 		d := s.m.View().Domains[0].Register
 		order := float64(d.Order) / 10
 		one := order / (2 * 16 * 16)
@@ -156,7 +179,7 @@ func TestLaterRunsPassTheFilter(t *testing.T) {
 			t.Errorf("%v: %d runs at order %v, want %d", adjacency, admitted, order, want)
 		}
 		spend, err := Spend(s.m.View(), s.m.View().Domains[0])
-		if err != nil || !math.IsNaN(spend.Granted) || spend.Closed || math.Abs(spend.SpentShare*limit/one-1) > 1e-6 ||
+		if err != nil || !math.IsNaN(spend.Granted) || math.Abs(spend.SpentShare*limit/one-1) > 1e-6 ||
 			spend.UsedShare > 1 || spend.UsedShare < 1-10*one/limit {
 			t.Errorf("%v: spending %+v, %v", adjacency, spend, err)
 		}
@@ -191,10 +214,10 @@ func TestVerifyRecomputes(t *testing.T) {
 		{"a lower limit", "", func(r *ledger.Register, _, _ *ledger.Admit, _ *ledger.Revise) { r.Limit-- }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s, v := &site{t: t}, ledger.Revise{Domain: "d", Budget: tenAtFive, Reason: "r"}
-			r := Register("d", tenAtFive, 0, ledger.UnitImage, ledger.AddRemove)
+			s, v := &site{t: t, stored: true}, ledger.Revise{Domain: "d", Budget: tenAtFive, Reason: "r"}
+			r := storedRegister(tenAtFive, ledger.AddRemove)
 			v.Budget.EpsilonMicro++
-			v.Limit = Limit(v.Budget, r.Order)
+			v.Limit = uint64(filterLimit(v.Budget, r.Order))
 			var none, a, late ledger.Admit
 			none.Costs = []uint64{1}
 			early := none

@@ -4,10 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"sort"
 
-	"github.com/dploda/dploda/dp/account"
 	"github.com/dploda/dploda/dp/ledger"
 )
 
@@ -29,100 +27,112 @@ func TryAdmit(trial *ledger.Machine, a ledger.Admit) (ledger.Admit, error) {
 	}
 	a.Prev = trial.Head()
 	err = Try(trial, a)
-	if errors.Is(err, ledger.ErrBudget) {
-		view := trial.View()
-		d, _ := view.Domain(a.Domain)
-		if fits := fitting(view, d, a); fits > 0 {
-			err = fmt.Errorf("%w; privacy.epsilon %g would fit", err, fits)
-		}
-		if enough, ok := raise(trial, d, a); ok {
-			err = fmt.Errorf("%w; 'dploda domain revise %s --epsilon %g --reason TEXT' would make room for it, for everybody to see", err, a.Domain, enough)
-		}
+	if !errors.Is(err, ledger.ErrBudget) {
+		return a, err
+	}
+	view := trial.View()
+	d, _ := view.Domain(a.Domain)
+	if fits := Fitting(view, d, GrantedCases(a.Phases), a.Budget.Delta()); fits > 0 {
+		err = fmt.Errorf("%w; privacy.epsilon %g would fit", err, fits)
+	} else {
+		err = fmt.Errorf("%w; less than epsilon 0.01 is left", err)
+	}
+	if enough, ok := raise(trial, d, a); ok {
+		err = fmt.Errorf("%w; 'dploda domain revise %s --epsilon %g --reason TEXT' would make room for it, "+
+			"for everybody to see", err, a.Domain, enough)
 	}
 	return a, err
 }
 
-// PhaseScore is the phase in which a run counts what its classifier gets right. It comes after
-// the one whose noise follows from the run's ε.
+// PhaseScore is the phase in which a run counts what its classifier gets right.
 const PhaseScore = "score"
 
-// fitting is the largest privacy.epsilon, in hundredths, with which the domain has room for a
-// run that it has refused; 0 if there is none.
-func fitting(view ledger.View, d ledger.DomainView, a ledger.Admit) float64 {
-	parts := map[bool]ledger.Admit{} // by Parallel
-	for i, m := range a.Phases {
-		part := parts[m.Parallel]
-		parts[m.Parallel] = ledger.Admit{Budget: a.Budget, Phases: append(part.Phases, m), Costs: append(part.Costs, a.Costs[i])}
+// Fitting returns the largest privacy.epsilon at δ, in hundredths, with which the domain admits a
+// run like one that it refuses; 0 if there is none. It scales the noise of all phases alike.
+func Fitting(view ledger.View, d ledger.DomainView, run Cases, delta float64) float64 {
+	if !d.Charged && len(declaredCases(view, d)[0]) == 0 && delta == d.Budget.Delta() {
+		return d.Budget.Epsilon()
 	}
-	least, cases := math.Inf(1), Cases{nil}
-	if !d.Charged {
-		cases = grantedIn(view, a.Domain)
-	}
-	for _, part := range parts {
-		for _, others := range cases {
-			least = min(least, fittingBeside(others, d, part))
+	fits := admits(view, d)
+	scaled := func(step int) Cases {
+		all := make(Cases, len(run))
+		for i, events := range run {
+			for _, e := range events {
+				e.NoiseMultiplier *= math.Pow(1.002, float64(step))
+				all[i] = append(all[i], e)
+			}
 		}
+		return all
 	}
-	return least
-}
-
-// fittingBeside is fitting of phases in sequence, beside what other runs have declared. A smaller ε is
-// more noise in the last phase but a score.
-func fittingBeside(others []account.Event, d ledger.DomainView, a ledger.Admit) float64 {
-	last := len(a.Phases) - 1
-	if last > 0 && a.Phases[last].Phase == PhaseScore { // the order of phases changes no ε
-		a.Phases, a.Costs = slices.Clone(a.Phases), slices.Clone(a.Costs)
-		slices.Reverse(a.Phases[last-1:])
-		slices.Reverse(a.Costs[last-1:])
+	const steps = 1 << 12 // up to 3600 times the noise
+	step := sort.Search(steps, func(step int) bool { return fits(scaled(step)) })
+	if step == steps {
+		return 0
 	}
-	before, m, adjacency := Granted(a.Phases[:last]), a.Phases[last], AccountantsAdjacency(d.Register.Adjacency)
-	event := account.Event{SampleRate: m.SampleRate(), Steps: m.Charges()}
-	if d.Charged {
-		left := float64(d.Limit) - float64(d.Used)
-		for i, p := range a.Phases[:last] {
-			left -= float64(a.Costs[i]) * float64(p.Charges())
-		}
-		if d.Declared > d.Limit || left <= 0 {
-			return 0
-		}
-		noise := func(percent int) float64 { return m.NoiseMultiplier() * math.Pow(1.01, float64(percent)) }
-		event.NoiseMultiplier = noise(sort.Search(1000, func(percent int) bool {
-			return account.Divergence(event.SampleRate, noise(percent), float64(d.Register.Order)/10, adjacency)*float64(event.Steps) <= left*ledger.CostUnit
-		}))
-	} else {
-		var err error
-		event.NoiseMultiplier, err = account.Calibrate(d.Budget.Epsilon(), d.Budget.Delta(), event.SampleRate, event.Steps, append(others, before...), adjacency)
-		switch {
-		case err != nil:
-			return 0
-		case len(others) == 0 && a.Budget.Delta() == d.Budget.Delta():
-			return d.Budget.Epsilon() // not a hundredth less, for Calibrate's tolerance
-		}
-	}
-	own, err := epsilon(Cases{append(before, event)}, a.Budget.Delta(), d.Register.Adjacency)
+	// A config divides a smaller ε a little differently among its phases, which one more step covers.
+	own, err := epsilon(scaled(step+1), delta, d.Register.Adjacency)
 	if err != nil {
 		return 0
 	}
-	own = math.Floor(own*100) / 100
-	if least, err := epsilon(Cases{before}, a.Budget.Delta(), d.Register.Adjacency); err != nil || own <= least {
-		return 0
-	}
-	return own
+	return math.Floor(own*100) / 100
 }
 
-// raise raises a domain's ε until it allows a run: to which tenth is no sum of the runs' own,
-// since those chosen after a first charge add up at another order.
+// admits returns a function that reports whether the domain admits a run.
+func admits(view ledger.View, d ledger.DomainView) func(Cases) bool {
+	switch {
+	case !d.Charged:
+		return func(run Cases) bool {
+			e, err := epsilon(declaredCases(view, d).and(run), d.Budget.Delta(), d.Register.Adjacency)
+			return err == nil && e <= d.Budget.Epsilon()
+		}
+	case d.Filtered:
+		return func(run Cases) bool { return float64(d.Used)+filterCostOf(run, d.Register) <= float64(d.Limit) }
+	}
+	s, err := supplyOf(view, d)
+	return func(run Cases) bool {
+		if err != nil {
+			return false
+		}
+		slack, err := s.slack(run, 0)
+		return err == nil && slack <= s.offer
+	}
+}
+
+// raise raises a domain's ε in tenths until it admits a run.
 func raise(trial *ledger.Machine, d ledger.DomainView, a ledger.Admit) (epsilon float64, ok bool) {
-	const tenth, most = 100_000, 1_000_000_000 // in millionths
-	b := d.Budget
-	for b.EpsilonMicro += tenth - b.EpsilonMicro%tenth; b.EpsilonMicro <= most; b.EpsilonMicro += tenth {
-		err := Try(trial, ledger.Revise{Prev: trial.Head(), Domain: a.Domain, Budget: b, Limit: Limit(b, d.Register.Order), Reason: "a trial"})
+	const tenth, most = 100_000, 10_000 // in millionths, and in tenths
+	budget := func(tenths int) ledger.Budget {
+		b := d.Budget
+		b.EpsilonMicro = uint64(tenths) * tenth
+		return b
+	}
+	enough := func(b ledger.Budget) bool { return b.EpsilonMicro >= a.Declared }
+	if d.Charged {
+		var err error
+		if enough, err = Enough(trial.View(), d, []Cases{GrantedCases(a.Phases)}); err != nil {
+			return 0, false
+		}
+	}
+	forecast := sort.Search(most+1, func(tenths int) bool {
+		return budget(tenths).EpsilonMicro > d.Budget.EpsilonMicro && enough(budget(tenths))
+	})
+	for _, more := range []int{-1, 0, 1, 2, 4, 8, 16, 32, 64} { // the forecast is cautious, but not exact
+		tenths := forecast + more
+		if tenths > most || budget(tenths).EpsilonMicro <= d.Budget.EpsilonMicro {
+			continue
+		}
+		revision := Revise(d, budget(tenths), "a trial")
+		revision.Prev = trial.Head()
+		if Try(trial, revision) != nil {
+			return 0, false
+		}
+		a, err := Fill(a, trial.View())
 		if err != nil {
 			return 0, false
 		}
 		a.Prev = trial.Head()
 		if err := Try(trial, a); !errors.Is(err, ledger.ErrBudget) {
-			return b.Epsilon(), err == nil
+			return revision.Budget.Epsilon(), err == nil
 		}
 	}
 	return 0, false

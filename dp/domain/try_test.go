@@ -3,9 +3,7 @@ package domain
 import (
 	"errors"
 	"regexp"
-	"sort"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/dploda/dploda/dp/account"
@@ -19,16 +17,17 @@ func TestRefusalNamesTheBudget(t *testing.T) {
 	for _, before := range []struct {
 		steps   int // declared by another run
 		charged bool
-	}{{0, false}, {2, false}, {2, true}, {12, true}} { // the last ones leave the filter some room, and none at all
-		s, first := newSite(t, tenAtFive, ledger.AddRemove), before.steps
+		stored  bool
+	}{{0, false, false}, {2, false, false}, {2, true, false}, {2, true, true}, {12, true, true}, {16, true, false}} {
+		s, first := newSite(t, tenAtFive, ledger.AddRemove), before.steps // 16 steps fill the budget
+		if before.stored {
+			s = newStoredSite(t, tenAtFive, ledger.AddRemove)
+		}
 		if first > 0 {
 			s.must(s.admission(1, everyone(2, first, 0)))
 		}
 		if before.charged {
 			s.charge(1)
-		}
-		if closed := s.m.View().Domains[0].Declared > s.m.View().Domains[0].Limit; closed != (first == 12) {
-			t.Fatalf("%d steps: closed is %v", first, closed)
 		}
 		late := everyone(2, 24, 0)
 		try := func(m plan.Mechanism) error {
@@ -43,7 +42,7 @@ func TestRefusalNamesTheBudget(t *testing.T) {
 			t.Fatalf("%d steps: %v", first, err)
 		}
 		fits := regexp.MustCompile(`; privacy.epsilon ([0-9.]+) would fit`).FindStringSubmatch(err.Error())
-		if (fits == nil) != (first == 12) {
+		if (fits == nil) != (first == 16) {
 			t.Errorf("%d steps: %q", first, err)
 		}
 		if fits != nil {
@@ -74,28 +73,12 @@ func TestRefusalNamesTheBudget(t *testing.T) {
 		}{{enough - 0.1, ledger.ErrBudget}, {enough, nil}} {
 			b := tenAtFive
 			b.EpsilonMicro = uint64(c.epsilon*1e6 + 0.5)
-			s.must(ledger.Revise{Prev: s.m.Head(), Domain: "d", Budget: b, Limit: Limit(b, s.m.View().Domains[0].Register.Order), Reason: "more"})
+			revision := Revise(s.domain(), b, "more")
+			revision.Prev = s.m.Head()
+			s.must(revision)
 			if err := s.apply(s.admission(2, late)).Err; !errors.Is(err, c.want) {
 				t.Errorf("%d steps, epsilon %g: %v, want %v", first, c.epsilon, err, c.want)
 			}
 		}
-	}
-}
-
-// No ε is named with which the run's earlier phases alone would be refused.
-func TestRefusalNamesNoEpsilonBelowTheOtherPhases(t *testing.T) {
-	s := newSite(t, tenAtFive, ledger.AddRemove)
-	s.must(s.admission(1, everyone(2, 2, 0)))
-	s.charge(1)
-	d := s.m.View().Domains[0]
-	prototypes := everyone(1, 5, 0)
-	prototypes.Phase, prototypes.Delta = "prototypes", 1e7
-	prototypes.SigmaInt = int64(sort.Search(1e8, func(sigma int) bool { // they just fit
-		prototypes.SigmaInt = int64(sigma)
-		return Costs([]plan.Mechanism{prototypes}, d.Register)[0]*5 <= d.Limit-d.Used
-	}))
-	_, err := TryAdmit(&s.m, s.admission(2, prototypes, everyone(2, 24, 0)))
-	if !errors.Is(err, ledger.ErrBudget) || strings.Contains(err.Error(), "would fit") {
-		t.Error(err)
 	}
 }

@@ -15,10 +15,12 @@ import (
 // Runs that were admitted before the domain's first charge were all chosen
 // before anybody saw an output of its images: they compose like phases of one
 // run, and Admit.Declared ≤ Budget.EpsilonMicro is their rule. A run that is
-// admitted later may have been chosen in the light of earlier outputs. For
-// those the Rényi divergences of one fixed order add up, at most to Limit: the
-// fully adaptive filter of Feldman, Zrnic 2021 (Individual Privacy Accounting
-// via a Rényi Filter, arXiv 2008.11193, Section 4).
+// admitted later may have been chosen in the light of earlier outputs, and needs
+// an Exchange.
+//
+// In a stored domain that is DomainView.Filtered, the Rényi divergences of one
+// fixed order add up instead, at most to Limit: the fully adaptive filter of
+// Feldman, Zrnic 2021 (arXiv 2008.11193, Section 4).
 type Register struct {
 	Prev   Hash
 	Domain string
@@ -26,7 +28,7 @@ type Register struct {
 	// Order of the filter's Rényi divergence; never changed.
 	Order Order
 	// Limit is the largest sum of divergences of order Order that implies Budget,
-	// rounded down, in units of CostUnit; 0 if none does.
+	// rounded down, in units of CostUnit; 0 in a domain without a filter.
 	Limit     uint64
 	Unit      Unit
 	Adjacency Adjacency
@@ -41,7 +43,7 @@ type Revise struct {
 	Prev   Hash
 	Domain string
 	Budget Budget // δ as registered, ε above the one before
-	Limit  uint64 // of Budget, at the registered Order
+	Limit  uint64 // of Budget, at the registered Order; the one before in a domain without a filter
 	Reason string
 }
 
@@ -127,6 +129,10 @@ type domain struct {
 	// what the runs admitted before might cost in all, whatever becomes of them.
 	charged  bool
 	declared uint64
+	// exchange is the last one, exchangeBudget the budget at its time, and slack that of all exchanges.
+	exchange       Exchange
+	exchangeBudget Budget
+	slack          uint64
 }
 
 func (m *Machine) register(e Register) error {
@@ -203,6 +209,13 @@ func (m *Machine) admit(a Admit) error {
 	if err := d.affords(r); err != nil {
 		return err
 	}
+	if a.Exchange != nil {
+		d.settle(*a.Exchange)
+	}
+	r.declared = !d.charged
+	for i, m := range a.Phases {
+		r.phases[i].held = m.Charges()
+	}
 	if m.runs == nil {
 		m.runs = map[RunID]*run{}
 	}
@@ -220,6 +233,9 @@ func errNoDomain(name string) error {
 // implies the budget.
 func (d *domain) affords(r *run) error {
 	a := r.admit
+	if a.Exchange != nil && (!d.charged || d.filtered()) {
+		return errors.New("a run names an exchange although its data domain was never charged, or has a Rényi filter")
+	}
 	if !d.charged {
 		if a.Declared > d.budget.EpsilonMicro {
 			return fmt.Errorf("%w: with it the runs declared in data domain %q could reach epsilon %s of %s; %s",
@@ -230,8 +246,8 @@ func (d *domain) affords(r *run) error {
 	if a.Declared != 0 {
 		return errors.New("a run declares an epsilon although its data domain was charged before")
 	}
-	if d.declared > d.limit {
-		return fmt.Errorf("%w: the runs declared before the first charge of data domain %q fill its budget alone, so that no other can follow them", ErrBudget, a.Domain)
+	if !d.filtered() {
+		return d.affordsExchange(a)
 	}
 	used, needed := d.used(), r.reserved()
 	if sum(used, needed) > d.limit {

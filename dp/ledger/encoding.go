@@ -112,7 +112,8 @@ func (e Admit) appendFields(b []byte) []byte {
 		b = append(b, enc...)
 		b = binary.BigEndian.AppendUint64(b, e.Costs[i])
 	}
-	return e.Roster.appendFields(binary.BigEndian.AppendUint64(b, e.Declared))
+	b = binary.BigEndian.AppendUint64(b, e.Declared)
+	return e.Exchange.appendFields(e.Roster.appendFields(b))
 }
 
 func (e Register) appendFields(b []byte) []byte {
@@ -194,6 +195,8 @@ func (r *reader) entry() (Entry, error) {
 	switch kind {
 	case kindAdmit:
 		e = r.admit(run, prev)
+	case kindLaterAdmit:
+		e = r.laterAdmit(run, prev)
 	case kindPlan:
 		p := Plan{Run: run, Prev: prev, Phase: r.name(), Step: r.uint64(), Nonce: Nonce(r.take(16))}
 		p.Arithmetic, p.State = r.name(), Hash(r.take(32))

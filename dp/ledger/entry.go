@@ -64,8 +64,8 @@ func (b Budget) Delta() float64 {
 
 // Admit opens a run and freezes its phases, in their order. Before it is
 // proposed the accountant has verified that all phases, charged Steps+Reserve
-// times each, stay within the run's own budget, and has computed Costs and
-// Declared; the machine decides on these integers whether the domain's budget
+// times each, stay within the run's own budget, and has computed Declared or
+// Exchange; the machine decides on these integers whether the domain's budget
 // allows the run.
 type Admit struct {
 	Run      RunID
@@ -78,13 +78,14 @@ type Admit struct {
 	TestMode bool      // public data, predictable noise, ε = ∞
 	Phases   []plan.Mechanism
 	// Costs holds, for each of Phases, the Rényi divergence of one charge at the
-	// domain's Order, rounded up, in units of CostUnit.
+	// domain's Order, rounded up, in units of CostUnit; or NoCost.
 	Costs []uint64
 	// Declared is the ε at the domain's δ, in millionths and rounded up, of all
 	// charges that this run and the domain's others may make, if the domain was
 	// never charged; else 0.
 	Declared uint64
-	Roster   *Roster // nil in a run of one site
+	Exchange *Exchange // of a run after the domain's first charge, unless a Rényi filter holds it
+	Roster   *Roster   // nil in a run of one site
 }
 
 // Parallel reports whether a phase is composed in parallel with the others.
@@ -159,7 +160,13 @@ const (
 	kindExclude
 )
 
-func (e Admit) head() (byte, RunID, Hash)    { return kindAdmit, e.Run, e.Prev }
+func (e Admit) head() (byte, RunID, Hash) {
+	if e.Exchange != nil {
+		return kindLaterAdmit, e.Run, e.Prev
+	}
+	return kindAdmit, e.Run, e.Prev
+}
+
 func (e Plan) head() (byte, RunID, Hash)     { return kindPlan, e.Run, e.Prev }
 func (e Charge) head() (byte, RunID, Hash)   { return kindCharge, e.Run, e.Prev }
 func (e Commit) head() (byte, RunID, Hash)   { return kindCommit, e.Run, e.Prev }

@@ -33,6 +33,7 @@ type run struct {
 	admit    Admit
 	domain   *domain
 	closed   bool
+	declared bool // admitted before the domain's first charge, and not closed before it
 	phases   []phase
 	nonces   map[Nonce]struct{}
 	open     *openPlan
@@ -51,6 +52,7 @@ type phase struct {
 	started, done    bool
 	lost             int // of charges: counted by a Restore
 	restored         bool
+	held             int // see PhaseView.Held
 }
 
 type openPlan struct {
@@ -264,5 +266,11 @@ func (r *run) close() error {
 		return fmt.Errorf("run %s is complete: it holds nothing that it has not spent", r.admit.Run)
 	}
 	r.closed, r.open = true, nil
+	if !r.domain.charged { // it never had an output, and counts for nothing
+		r.declared = false
+		for i := range r.phases {
+			r.phases[i].held = 0
+		}
+	}
 	return nil
 }

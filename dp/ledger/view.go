@@ -15,19 +15,24 @@ type View struct {
 	Runs    []RunView    // in the order of their admission
 }
 
-// DomainView is one data domain's part of a View. Amounts are Rényi divergences
-// of the domain's order in units of CostUnit; MaxUint64 stands for more than
-// that.
+// DomainView is one data domain's part of a View.
 type DomainView struct {
 	Register  Register
 	Budget    Budget // after the revisions
-	Limit     uint64 // after the revisions
 	Revisions []Revise
 	Versions  []VersionID
-	// Charged: some run was charged. Those admitted later passed the filter.
-	Charged bool
-	// Declared is what the runs admitted before the first charge could cost.
-	Declared uint64
+	Charged   bool // some run was charged
+	// Exchange is the last one, ExchangeBudget the budget at its time, and Slack that of all
+	// exchanges. They are zero before the first.
+	Exchange       Exchange
+	ExchangeBudget Budget
+	Slack          uint64
+
+	// Filtered: later runs pass a Rényi filter, and make no exchange. The amounts below are that
+	// filter's, in units of CostUnit; MaxUint64 stands for more than that.
+	Filtered bool
+	Limit    uint64 // after the revisions
+	Declared uint64 // what the runs admitted before the first charge could cost
 	Used     uint64 // spent, or reserved by runs that are not at their end
 	Spent    uint64 // by the charges in the ledger
 }
@@ -38,6 +43,8 @@ type RunView struct {
 	Phases []PhaseView // as admitted
 	Open   *OpenPlan   // nil between a Commit and the next Plan
 	Closed bool        // for ever, before it was complete
+	// Declared: it was admitted before its domain's first charge, and not closed before that.
+	Declared bool
 	// Arithmetic is the one that the newest Plan names, "" before the first.
 	Arithmetic string
 	// Kinds are those of the devices that the run's Plans name, in the order in which they
@@ -67,11 +74,14 @@ func (r RunView) BeyondSteps() (charges int) {
 type PhaseView struct {
 	Mechanism        plan.Mechanism
 	Charges, Commits int
-	Lost             int  // of Charges: counted by a Restore, whether they were made or not
-	Restored         bool // by a Restore
-	Complete         bool
-	Started          bool // State is known
-	State            Hash // of the learner, after the last Commit or at the first Plan
+	Lost             int // of Charges: counted by a Restore, whether they were made or not
+	// Held is the number of charges for which the domain's budget is set aside: all that may be
+	// made, until the run has ended and an Exchange has taken the rest.
+	Held     int
+	Restored bool // by a Restore
+	Complete bool
+	Started  bool // State is known
+	State    Hash // of the learner, after the last Commit or at the first Plan
 }
 
 // Short reports that the phase has no charge left for the steps that it lacks: it may be
@@ -115,15 +125,17 @@ func (m *Machine) Run(id RunID) (RunView, bool) {
 
 func (d *domain) view() DomainView {
 	return DomainView{Register: d.register, Budget: d.budget, Limit: d.limit, Revisions: slices.Clone(d.revisions),
-		Versions: slices.Clone(d.versions), Charged: d.charged, Declared: d.declared, Used: d.used(), Spent: d.spent()}
+		Versions: slices.Clone(d.versions), Charged: d.charged, Declared: d.declared, Used: d.used(), Spent: d.spent(),
+		Filtered: d.filtered(), Exchange: d.exchange, ExchangeBudget: d.exchangeBudget, Slack: d.slack}
 }
 
 func (r *run) view() RunView {
 	v := RunView{Admit: r.admit, Closed: r.closed, Arithmetic: r.plans, Kinds: slices.Clone(r.kinds), Used: r.used(), Restores: slices.Clone(r.restores)}
 	v.Without = r.without
 	v.Stretches = slices.Clone(r.stretches)
+	v.Declared = r.declared
 	for i, p := range r.phases {
-		v.Phases = append(v.Phases, PhaseView{Mechanism: r.admit.Phases[i], Charges: p.charges,
+		v.Phases = append(v.Phases, PhaseView{Mechanism: r.admit.Phases[i], Charges: p.charges, Held: p.held,
 			Commits: p.commits, Lost: p.lost, Restored: p.restored, Complete: p.done, Started: p.started, State: p.state})
 	}
 	if r.open != nil {
@@ -165,3 +177,6 @@ func (v RunView) Current() int {
 
 // Complete reports whether every phase is complete.
 func (v RunView) Complete() bool { return v.Current() < 0 }
+
+// Ended reports whether the run can be charged no more.
+func (v RunView) Ended() bool { return v.Closed || v.Complete() }

@@ -83,7 +83,7 @@ func (l *Ledger) Register(name string, b ledger.Budget) error {
 	if d, ok := l.machine.View().Domain(name); ok && d.Register.Budget == b {
 		return nil
 	}
-	r := domain.Register(name, b, 0, ledger.UnitImage, ledger.AddRemove)
+	r := domain.Register(name, b, ledger.UnitImage, ledger.AddRemove)
 	r.Prev = l.machine.Head()
 	_, err := l.apply(r)
 	return err

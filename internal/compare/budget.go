@@ -14,7 +14,7 @@ import (
 )
 
 // Budget is what cells on private images ask of their data domain. They are admitted one after
-// another, so the ledger adds them up by its Rényi filter, which takes less than the sum of their ε.
+// another, so the ledger composes them, which takes less than the sum of their ε.
 // This is a forecast: the ledger decides for each cell.
 type Budget struct {
 	Domain string `json:"domain"`
@@ -59,11 +59,9 @@ func (g *Grid) budget(ctx context.Context, site Site, cells []*Cell, undecided [
 		b.Sum += q.spec.Privacy.Epsilon
 	}
 	if d, ok := view.Domain(b.Domain); ok {
-		g.holdAgainst(b, d, runs)
-	} else {
-		g.advise(b, runs)
+		return b, g.holdAgainst(b, view, d, runs)
 	}
-	return b, nil
+	return b, g.advise(b, runs)
 }
 
 // reserved reports a cell that was begun and admitted: its cost is in the domain's already.
@@ -73,19 +71,22 @@ func reserved(view ledger.View, c *Cell) bool {
 }
 
 // holdAgainst fills b in for a domain that is registered.
-func (g *Grid) holdAgainst(b *Budget, d ledger.DomainView, runs []*quoted) {
+func (g *Grid) holdAgainst(b *Budget, view ledger.View, d ledger.DomainView, runs []*quoted) error {
 	b.Epsilon, b.Delta = d.Budget.Epsilon(), d.Budget.Delta()
 	if len(runs) == 0 {
-		return
+		return nil
 	}
 	if err := domain.SuitsUnits(d, g.adjacency(), int64(g.spec.Data.NominalSize)); err != nil {
 		b.Refusal = err.Error()
-		return
+		return nil
 	}
-	need := max(float64(d.Declared), float64(d.Used)+cost(runs, d.Register))
-	b.Needed = least(b.Delta, func(with ledger.Budget) bool { return float64(domain.Limit(with, d.Register.Order)) >= need })
+	enough, err := domain.Enough(view, d, casesOf(runs))
+	if err != nil {
+		return err
+	}
+	b.Needed = least(b.Delta, enough)
 	switch {
-	case need <= float64(d.Limit):
+	case enough(d.Budget):
 		b.Needed = min(b.Needed, b.Epsilon)
 	case len(runs) == 1 && !d.Charged: // a domain's first run is counted more tightly, by the ledger
 		b.Needed = 0
@@ -94,10 +95,11 @@ func (g *Grid) holdAgainst(b *Budget, d ledger.DomainView, runs []*quoted) {
 	default:
 		b.Refusal = fmt.Sprintf("data domain %s has ε %g, too little for these cells: take fewer, or make room for everybody to see with 'dploda domain revise %[1]s --epsilon %[3]g --reason TEXT'", b.Domain, b.Epsilon, b.Needed)
 	}
+	return nil
 }
 
-// advise fills b in for a domain that is still to be registered, which chooses its filter's order.
-func (g *Grid) advise(b *Budget, runs []*quoted) {
+// advise fills b in for a domain that is still to be registered.
+func (g *Grid) advise(b *Budget, runs []*quoted) error {
 	unit, flags := ledger.UnitImage, ""
 	if g.spec.Data.Grouped() {
 		unit, flags = ledger.UnitGroup, " --unit group"
@@ -105,18 +107,21 @@ func (g *Grid) advise(b *Budget, runs []*quoted) {
 	if g.adjacency() == ledger.ReplaceOne {
 		flags += " --adjacency " + config.ReplaceOne
 	}
-	costs := map[ledger.Order]float64{}
-	b.Needed = least(g.spec.Privacy.Delta, func(with ledger.Budget) bool {
-		r := domain.Register(b.Domain, with, 0, unit, g.adjacency())
-		if _, known := costs[r.Order]; !known {
-			costs[r.Order] = cost(runs, r)
-		}
-		return float64(r.Limit) >= costs[r.Order]
-	})
+	largest, err := privacy.Budget(mostEpsilon, g.spec.Privacy.Delta, false)
+	if err != nil {
+		return err
+	}
+	d := ledger.DomainView{Register: domain.Register(b.Domain, largest, unit, g.adjacency()), Budget: largest}
+	enough, err := domain.Enough(ledger.View{}, d, casesOf(runs))
+	if err != nil {
+		return err
+	}
+	b.Needed = least(g.spec.Privacy.Delta, enough)
 	b.Refusal = fmt.Sprintf("data domain %s is not registered; one with room for these cells: 'dploda domain register %[1]s --epsilon %g --delta %g%s'", b.Domain, b.Needed, g.spec.Privacy.Delta, flags)
 	if b.Needed == 0 {
 		b.Refusal = fmt.Sprintf("data domain %s is not registered, and no budget would have room for these cells: take fewer, or smaller epsilons", b.Domain)
 	}
+	return nil
 }
 
 func (g *Grid) adjacency() ledger.Adjacency {
@@ -126,20 +131,12 @@ func (g *Grid) adjacency() ledger.Adjacency {
 	return ledger.AddRemove
 }
 
-// cost is what runs reserve of a domain's filter, in its units.
-func cost(runs []*quoted, d ledger.Register) (sum float64) {
-	each := map[*quoted]float64{}
+// casesOf returns what each run may be charged.
+func casesOf(runs []*quoted) (all []domain.Cases) {
 	for _, q := range runs {
-		if _, known := each[q]; !known {
-			parts := map[bool]float64{}
-			for i, charge := range domain.Costs(q.phases, d) {
-				parts[q.phases[i].Parallel] += float64(charge) * float64(q.phases[i].Charges())
-			}
-			each[q] = max(parts[false], parts[true])
-		}
-		sum += each[q]
+		all = append(all, domain.GrantedCases(q.phases))
 	}
-	return sum
+	return all
 }
 
 // least is the smallest ε of two digits that is enough, by bisection; 0 if none is.

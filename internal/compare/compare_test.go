@@ -219,7 +219,7 @@ func TestTestImagesChooseNoRate(t *testing.T) {
 }
 
 // TestTheForecastIsTheLedgers: with the ε that is named the ledger admits every cell, and with the
-// next smaller one it does not, nor does the comparison begin.
+// next smaller one the comparison does not begin.
 func TestTheForecastIsTheLedgers(t *testing.T) {
 	g := grid(t, parsed(t, "public: true", "public: false", "seeds: 2", "seeds: 6\nprivacy: {domain: d}", "shares: [1, 0.001]", ""))
 	b := &bench{accuracy: bySeed}
@@ -233,15 +233,21 @@ func TestTheForecastIsTheLedgers(t *testing.T) {
 		budget, err := privacy.Budget(epsilon, 1e-5, false)
 		must(t, err)
 		var m ledger.Machine
-		register := domain.Register("d", budget, 0, ledger.UnitImage, ledger.AddRemove)
+		register := domain.Register("d", budget, ledger.UnitImage, ledger.AddRemove)
 		must(t, domain.Try(&m, register))
 		b.events = m.Events()
-		var reserved uint64
-		for i, charge := range domain.Costs(g.points[0].final.phases, register) {
-			reserved += 6 * charge * uint64(g.points[0].final.phases[i].Charges())
+		admitted := 0
+		for ; admitted < 6; admitted++ {
+			id := ledger.RunID{byte(1 + admitted)}
+			must(t, domain.Try(&m, ledger.Attach{Prev: m.Head(), Domain: "d", Version: ledger.VersionID(id)}))
+			if _, err := domain.TryAdmit(&m, ledger.Admit{Run: id, Domain: "d", Version: ledger.VersionID(id),
+				Unit: ledger.UnitImage, Budget: budget, Phases: g.points[0].final.phases}); err != nil {
+				break
+			}
+			must(t, domain.TryFinish(&m, id))
 		}
 		r, err := b.run(t, g)
-		if fits := epsilon == needed; (reserved <= register.Limit) != fits || (err == nil) != fits || (len(b.ran) == 0) == fits {
+		if fits := epsilon == needed; fits && admitted < 6 || (err == nil) != fits || (len(b.ran) == 0) == fits {
 			t.Errorf("ε %g of %g: %d runs, %v", epsilon, needed, len(b.ran), err)
 		}
 		if err == nil && (r.DomainEpsilon != needed || slices.ContainsFunc(r.Rows[0].Seeds, func(o Outcome) bool { return *o.Accuracy != 0.5 || o.Classifiers != nil || o.Seconds != 0 })) {

@@ -53,7 +53,7 @@ func registered(t *testing.T, epsilon float64) [][]byte {
 	budget, err := privacy.Budget(epsilon, 1e-5, false)
 	must(t, err)
 	var m ledger.Machine
-	must(t, domain.Try(&m, domain.Register("d", budget, 0, ledger.UnitImage, ledger.AddRemove)))
+	must(t, domain.Try(&m, domain.Register("d", budget, ledger.UnitImage, ledger.AddRemove)))
 	return m.Events()
 }
 

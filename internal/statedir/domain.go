@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 
 	"github.com/dploda/dploda/coordinator"
@@ -20,9 +19,8 @@ import (
 type DomainSpec struct {
 	Name           string
 	Epsilon, Delta float64
-	Unit           string  // image or group
-	Adjacency      string  // add-remove or replace-one
-	Order          float64 // of the filter, one decimal place; 0: the accountant chooses
+	Unit           string // image or group
+	Adjacency      string // add-remove or replace-one
 }
 
 // entry is the ledger's entry, without its predecessor. Its error is a mistake
@@ -54,11 +52,7 @@ func (s DomainSpec) entry() (ledger.Register, error) {
 	default:
 		return none, fmt.Errorf("--adjacency must be add-remove or replace-one, not %q", s.Adjacency)
 	}
-	tenths := math.Round(10 * s.Order)
-	if s.Order != 0 && !(tenths > 10 && tenths <= float64(ledger.MaxOrder) && math.Abs(10*s.Order-tenths) < 1e-6) {
-		return none, fmt.Errorf("--order must be more than 1 and at most %v, in tenths, not %v", ledger.MaxOrder, s.Order)
-	}
-	return domain.Register(s.Name, b, ledger.Order(tenths), unit, adjacency), nil
+	return domain.Register(s.Name, b, unit, adjacency), nil
 }
 
 func domainBudget(epsilon, delta float64) (ledger.Budget, error) {
@@ -154,7 +148,9 @@ func (r Revision) Propose(store *coordinator.Store) error {
 		return terminal.Usage(err)
 	}
 	return store.Propose(func(prev ledger.Hash) ledger.Entry {
-		return ledger.Revise{Prev: prev, Domain: r.Domain, Budget: b, Limit: domain.Limit(b, d.Register.Order), Reason: r.Reason}
+		e := domain.Revise(d, b, r.Reason)
+		e.Prev = prev
+		return e
 	})
 }
 

@@ -166,7 +166,7 @@ func VerifyComparison(path, ledgerPath string) (*Verification, error) {
 	s, f := stated.Domain, found.Domain
 	v.words("data domain", domainFigures(s), domainFigures(f))
 	v.words("budget of the domain", s.budget(), f.budget())
-	v.words("filter of the domain", s.Filter.figures(), f.Filter.figures())
+	v.compareFilter(s, f)
 	v.epsilon("ε declared in the domain", s.EpsilonDeclared.number(), f.EpsilonDeclared.number())
 	v.epsilon("ε spent in the domain", s.EpsilonSpent.number(), f.EpsilonSpent.number())
 	for i, f := range found.Cells {
@@ -215,7 +215,7 @@ func sameFigure(stated, found float64) bool {
 	return stated == found || math.IsNaN(stated) && math.IsNaN(found) || !math.IsInf(found, 0) && math.Abs(stated-found) <= sameEpsilon*math.Abs(found)
 }
 
-const noFigure = "none: runs after the first charge pass the filter, which holds the budget"
+const noFigure = "none: with runs after the first charge, only the budget is promised"
 
 // orNull formats x, which is NaN where a statement has null.
 func orNull(format string, x float64, null string) string {

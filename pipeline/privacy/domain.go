@@ -21,15 +21,19 @@ type Domain struct {
 	Versions  int      `json:"versions"` // one for each run, whether or not the images changed: that is private
 	// EpsilonDeclared is the ε that the runs may reach which were declared before
 	// the domain's first charge, EpsilonSpent that of the charges made. Both are
-	// null once a run was admitted later: then the filter holds the budget. See ShowDomain.
+	// null once a run was admitted later: then only the budget is promised. See ShowDomain.
 	EpsilonDeclared *bounded `json:"epsilon_declared"`
 	EpsilonSpent    *bounded `json:"epsilon_spent"`
-	// Filter holds runs that are admitted after the first charge.
-	Filter Filter `json:"filter"`
+	// Left is what a further run may take. Only ShowDomain sets it.
+	Left *Left `json:"left,omitempty"`
+	// Filter holds the later runs of a stored domain that has a Rényi filter.
+	Filter *Filter `json:"filter,omitempty"`
 	// Overdrawn: charges counted after a restore exceed the budget.
 	Overdrawn bool            `json:"overdrawn,omitempty"`
 	Runs      []DomainRun     `json:"runs"`
 	Revisions []DomainRevised `json:"revisions"`
+
+	filter Filter // also where none is in force, since stored statements have it
 }
 
 // bounded is a float64 that is null in JSON where it is not finite.
@@ -51,11 +55,17 @@ func finite(x float64) *bounded {
 	return &b
 }
 
-// Filter is parts of what the filter allows, from 0 to 1.
+// Left bounds the runs that a domain still admits.
+type Left struct {
+	Epsilon  float64 `json:"epsilon"`  // at the domain's δ
+	Fraction float64 `json:"fraction"` // of the budget's μ², from 0 to 1
+}
+
+// Filter is parts of what a Rényi filter allows, from 0 to 1.
 type Filter struct {
 	Order string   `json:"order"`
 	InUse bool     `json:"in_use"` // the domain was charged: further runs pass the filter
-	Full  bool     `json:"full"`   // what was declared first leaves no room, whatever is spent
+	Full  bool     `json:"full"`   // what was declared first leaves no room in the filter
 	Used  *bounded `json:"used"`   // spent or reserved; null: more than all
 	Spent *bounded `json:"spent"`
 	Left  float64  `json:"left"`
@@ -85,14 +95,17 @@ func DescribeDomain(view ledger.View, d ledger.DomainView) (*Domain, error) {
 		Domain: d.Register.Domain, Public: d.Register.Public, Epsilon: finite(d.Budget.Epsilon()), Delta: d.Budget.Delta(),
 		Unit: d.Register.Unit.String(), Adjacency: d.Register.Adjacency.String(), Versions: len(d.Versions),
 		EpsilonDeclared: finite(spending.Granted), EpsilonSpent: finite(spending.Spent),
-		Filter: Filter{
-			Order: d.Register.Order.String(), InUse: d.Charged, Full: spending.Closed,
+		filter: Filter{
+			Order: d.Register.Order.String(), InUse: d.Charged, Full: d.Charged && !d.Filtered,
 			Used: finite(spending.UsedShare), Spent: finite(spending.SpentShare),
 		},
 		Overdrawn: spending.Overdrawn, Runs: []DomainRun{}, Revisions: []DomainRevised{},
 	}
-	if !spending.Closed {
-		f.Filter.Left = math.Max(0, 1-spending.UsedShare)
+	if !f.filter.Full {
+		f.filter.Left = math.Max(0, 1-spending.UsedShare)
+	}
+	if d.Filtered {
+		f.Filter = &f.filter
 	}
 	for _, r := range view.Runs {
 		if r.Admit.Domain == f.Domain {
@@ -122,7 +135,7 @@ func (f *Domain) Summary() string {
 	switch {
 	case f.EpsilonDeclared != nil:
 		s += fmt.Sprintf(", which may reach ε %s together", Up(float64(*f.EpsilonDeclared)))
-	case f.Filter.InUse:
+	case f.Filter != nil:
 		s += fmt.Sprintf(", held by a Rényi filter of order %s", f.Filter.Order)
 	}
 	if f.Overdrawn {
@@ -155,17 +168,15 @@ func (f *Domain) Rows(t *terminal.Table) {
 		t.Row("  declared", "ε %s, of which ε %s is spent", UpTo(6, float64(*f.EpsilonDeclared)), UpTo(6, float64(*f.EpsilonSpent)))
 	}
 	if f.EpsilonDeclared == nil && f.EpsilonSpent != nil {
-		t.Row("  spent", "ε %s by all runs together, as the filter counts them; 'dploda ledger show' has each run's own", UpTo(6, float64(*f.EpsilonSpent)))
+		t.Row("  spent", "ε %s by all runs together, as the budget counts them; 'dploda ledger show' has each run's own", UpTo(6, float64(*f.EpsilonSpent)))
 	}
 	switch {
 	case f.Overdrawn:
 		t.Row("  left", "nothing: charges counted after a restore exceed the budget, which does not hold any more")
-	case f.Filter.Full:
-		t.Row("  left", "nothing: what was declared first fills the budget")
-	case f.Filter.InUse:
+	case f.Filter != nil:
 		t.Row("  left", "%.1f %% (runs chosen after the first charge add up at Rényi order %s)", math.Floor(1000*f.Filter.Left)/10, f.Filter.Order)
-	default:
-		t.Row("  left", "all runs declared before the first charge may reach ε %g together", *f.Epsilon)
+	case f.Left != nil:
+		t.Row("  left", "%s", f.Left)
 	}
 	switch {
 	case f.Public:

@@ -1,19 +1,42 @@
 package privacy
 
 import (
+	"fmt"
 	"math"
 
+	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
 )
 
-// ShowDomain is DescribeDomain for a domain's owner. Once runs pass the filter a statement claims
-// the budget alone; here EpsilonSpent is then the least budget whose filter holds the charges made.
+// ShowDomain is DescribeDomain for a domain's owner: it adds what is left. After a later run a
+// statement claims the budget alone; here EpsilonSpent is then the part of it that cannot come back.
 func ShowDomain(view ledger.View, d ledger.DomainView) (*Domain, error) {
 	f, err := DescribeDomain(view, d)
-	if err != nil || f.Epsilon == nil || f.EpsilonSpent != nil || d.Spent == math.MaxUint64 {
+	if err != nil || f.Public {
 		return f, err
 	}
-	// The filter's limit is the budget's ε less a term of δ and the order.
-	f.EpsilonSpent = finite(max(0, d.Budget.Epsilon()-(float64(d.Limit)-float64(d.Spent))*ledger.CostUnit))
+	left, err := domain.Left(view, d)
+	if err != nil {
+		return nil, fmt.Errorf("what is left of data domain %s cannot be computed: %w", f.Domain, err)
+	}
+	f.Left = &Left{left.Epsilon, left.Fraction}
+	if f.EpsilonSpent == nil && (d.Filtered || !f.Overdrawn) {
+		consumed, err := domain.Consumed(view, d)
+		if err != nil {
+			return nil, fmt.Errorf("what data domain %s spent cannot be computed: %w", f.Domain, err)
+		}
+		f.EpsilonSpent = finite(consumed)
+	}
 	return f, nil
+}
+
+func (l *Left) String() string {
+	switch epsilon := math.Floor(100*l.Epsilon) / 100; {
+	case l.Fraction == 1:
+		return fmt.Sprintf("all: a run may take ε %g", l.Epsilon)
+	case epsilon == 0:
+		return "nothing"
+	default:
+		return fmt.Sprintf("a run of at most ε %g (%.1f %% of the budget)", epsilon, math.Floor(1000*l.Fraction)/10)
+	}
 }

@@ -39,7 +39,7 @@ func testStatement(t *testing.T) *Statement {
 
 func testDomain() *Domain {
 	return &Domain{Domain: "people", Epsilon: finite(8.2), Delta: 2.5e-6, Unit: "image", Adjacency: "add-remove", Versions: 1,
-		EpsilonDeclared: finite(8.20001), EpsilonSpent: finite(7.5), Filter: Filter{Order: "2.6", InUse: true, Used: finite(0.9), Spent: finite(0.8), Left: 0.1},
+		EpsilonDeclared: finite(8.20001), EpsilonSpent: finite(7.5), Filter: &Filter{Order: "2.6", InUse: true, Used: finite(0.9), Spent: finite(0.8), Left: 0.1},
 		Runs: []DomainRun{{Run: "0123", Status: "complete", Charges: 9, Declared: true}}, Revisions: []DomainRevised{{Epsilon: 8.2, Reason: "a second hospital"}}}
 }
 
@@ -87,7 +87,7 @@ func TestStatementIsAtTheRunsDelta(t *testing.T) {
 		}
 	}
 	budget := ledger.Budget{EpsilonMicro: 10e6, DeltaNumerator: 1, DeltaExponent: 5}
-	apply(domain.Register("people", budget, 0, ledger.UnitGroup, ledger.ReplaceOne))
+	apply(domain.Register("people", budget, ledger.UnitGroup, ledger.ReplaceOne))
 	apply(ledger.Attach{Prev: m.Head(), Domain: "people", Version: ledger.VersionID{1}})
 	budget.DeltaExponent = 7
 	admit, err := domain.Fill(ledger.Admit{Run: domaintest.Run, Prev: m.Head(), Domain: "people", Version: ledger.VersionID{1}, Unit: ledger.UnitGroup,
@@ -223,7 +223,7 @@ func TestSchemaHasTheStatementsFields(t *testing.T) {
 		var names []string
 		for i := range fields.NumField() {
 			name, _, _ := strings.Cut(fields.Field(i).Tag.Get("json"), ",")
-			if name != "-" {
+			if name != "-" && fields.Field(i).IsExported() {
 				names = append(names, name)
 			}
 		}

@@ -230,9 +230,22 @@ func (v *Verification) compare(stated, found *Statement) {
 	v.words("data domain", domainFigures(stated.Domain), domainFigures(found.Domain))
 	if s, f := stated.Domain, found.Domain; s != nil {
 		v.words("budget of the domain", s.budget(), f.budget())
-		v.words("filter of the domain", s.Filter.figures(), f.Filter.figures())
+		v.compareFilter(s, f)
 	}
 	v.words("nominal number of units", fmt.Sprint(stated.NominalSize), fmt.Sprint(found.NominalSize))
+}
+
+// compareFilter checks a domain's Rényi filter, if it has one or the statement says so.
+func (v *Verification) compareFilter(stated, found *Domain) {
+	switch {
+	case stated.Filter != nil:
+		v.words("filter of the domain", stated.Filter.figures(), found.filter.figures())
+	case found.Filter != nil:
+		v.words("filter of the domain", "none", found.Filter.figures())
+	}
+	if stated.Left != nil {
+		v.words("left of the domain", stated.Left.String(), "a statement does not say")
+	}
 }
 
 // compareParts shows the steps of a parallel composition. The ledger admits one only under add-remove.

@@ -139,7 +139,7 @@ func TestVerifyFindsEveryFalseClaim(t *testing.T) {
 		},
 		"filter of the domain": func(s *Statement) {
 			d := *s.Domain
-			d.Filter.Left = 1
+			d.Filter = &Filter{Left: 1}
 			s.Domain = &d
 		},
 	} {

@@ -79,7 +79,6 @@ type NewDomain struct {
 	Delta     float64 `json:"delta"`
 	Unit      string  `json:"unit"`
 	Adjacency string  `json:"adjacency"`
-	Order     float64 `json:"order,omitempty"` // of the filter; 0: chosen from ε and δ
 }
 
 // Revision raises the budget of a data domain.

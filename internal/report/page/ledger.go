@@ -1,7 +1,6 @@
 package page
 
 import (
-	"fmt"
 	"math"
 	"sync"
 	"time"
@@ -44,6 +43,9 @@ func (l *Ledger) Domains(view ledger.View) (list []Domain, err error) {
 		k, ok := l.domains[name]
 		if !ok || k.at != at {
 			facts, err := privacy.DescribeDomain(view, d)
+			if err == nil && facts.EpsilonSpent == nil {
+				facts, err = privacy.ShowDomain(view, d)
+			}
 			if err != nil {
 				return nil, err
 			}
@@ -63,19 +65,14 @@ func chargesOf(r ledger.RunView) (n uint64) {
 	return n
 }
 
-// newDomain puts what was spent into words: as an ε while one holds for all runs together, and as
-// a part of what the filter allows after that.
+// newDomain puts what was spent into words.
 func newDomain(d *privacy.Domain) Domain {
 	out := Domain{Name: d.Domain, Unit: d.Unit, Budget: d.Limit(), Delta: d.Delta, Runs: len(d.Runs), Overdrawn: d.Overdrawn}
-	switch {
-	case d.EpsilonSpent != nil:
-		spent := float64(*d.EpsilonSpent)
-		out.Share, out.Spent = spent/out.Budget, "ε "+privacy.UpTo(2, spent)
-	case d.Filter.Spent != nil:
-		out.Share = float64(*d.Filter.Spent)
-		out.Spent = fmt.Sprintf("%s %%", privacy.UpTo(1, 100*out.Share))
-	default:
-		out.Share, out.Spent = 1, "more than all"
+	out.Share = 1
+	out.Spent = "more than all"
+	if d.EpsilonSpent != nil {
+		out.Share = float64(*d.EpsilonSpent) / out.Budget
+		out.Spent = "ε " + privacy.UpTo(2, float64(*d.EpsilonSpent))
 	}
 	return out
 }

@@ -41,7 +41,7 @@ func TestWhatALedgerHasSpent(t *testing.T) {
 	public := domain.RegisterPublic(ledger.RunID{9}, budget, ledger.UnitImage, ledger.AddRemove)
 	apply(public)
 	admit(9, public.Domain, ledger.VersionID{})
-	register := domain.Register("patients", budget, 0, ledger.UnitImage, ledger.AddRemove)
+	register := domain.Register("patients", budget, ledger.UnitImage, ledger.AddRemove)
 	register.Prev = m.Head()
 	apply(register)
 	apply(ledger.Attach{Prev: m.Head(), Domain: "patients", Version: ledger.VersionID{1}})
@@ -55,7 +55,7 @@ func TestWhatALedgerHasSpent(t *testing.T) {
 			t.Fatalf("the domains are %+v", domains)
 		}
 		d, _ := m.View().Domain("patients")
-		facts, err := privacy.DescribeDomain(m.View(), d)
+		facts, err := privacy.ShowDomain(m.View(), d)
 		must(t, err)
 		if want := newDomain(facts); domains[0] != want {
 			t.Errorf("shown is %+v, the ledger has %+v", domains[0], want)
@@ -88,8 +88,8 @@ func TestWhatALedgerHasSpent(t *testing.T) {
 		t.Errorf("after two charges the run is at %v, the domain is %+v", two, second)
 	}
 	admit(2, "patients", ledger.VersionID{1})
-	if d := look(); d.Spent[len(d.Spent)-1] != '%' || d.Share <= 0 || d.Share >= 1 || d.Runs != 2 {
-		t.Errorf("with a filter the domain is %+v", d)
+	if d := look(); d.Share <= first.Share || d.Share >= 1 || d.Runs != 2 {
+		t.Errorf("with a later run the domain is %+v", d)
 	}
 }
 

@@ -79,13 +79,14 @@ class Budget:
     domain: str
     epsilon: float  # of all runs together
     delta: float | None  # None until the domain is registered, unless it was given
-    epsilon_spent: float | None  # of several runs, as the Rényi filter counts them; None if it has no bound
-    fraction_left: float  # of the filter, from 0 to 1; what is left is no difference of ε
+    epsilon_spent: float | None  # of several runs, as the budget counts them; None if it has no bound
+    fraction_left: float  # of the budget, from 0 to 1; what is left is no difference of ε
     runs: int
 
     @classmethod
     def from_json(cls, domain: dict[str, Any]) -> "Budget":
-        return cls(domain["domain"], domain["epsilon"], domain["delta"], domain["epsilon_spent"], domain["filter"]["left"], len(domain["runs"]))
+        left = domain["left"]["fraction"] if "left" in domain else 0.0  # a public domain serves one run
+        return cls(domain["domain"], domain["epsilon"], domain["delta"], domain["epsilon_spent"], left, len(domain["runs"]))
 
 
 @dataclass(frozen=True)

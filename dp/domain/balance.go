@@ -1,0 +1,125 @@
+package domain
+
+import (
+	"math"
+	"slices"
+
+	"github.com/dploda/dploda/dp/account"
+	"github.com/dploda/dploda/dp/ledger"
+)
+
+// Balance is what is left of a domain's budget, for people. The ledger decides on each run itself.
+type Balance struct {
+	// Epsilon bounds that of any run which the domain admits, at the domain's δ. A run comes closest
+	// to it if it samples like those that left it.
+	Epsilon float64
+	// Fraction is the same as a part of the budget's μ², or of the limit of a Rényi filter.
+	Fraction float64
+}
+
+// Left returns the balance of a domain with a finite budget.
+func Left(view ledger.View, d ledger.DomainView) (Balance, error) {
+	if !slices.ContainsFunc(runsOf(view, d), func(r ledger.RunView) bool { return r.Declared }) {
+		return Balance{d.Budget.Epsilon(), 1}, nil
+	}
+	delta := d.Budget.Delta()
+	if d.Filtered { // a Gaussian mechanism costs α·μ²/2
+		left := d.Limit - min(d.Used, d.Limit)
+		e, err := epsilonOf(2*float64(left)*ledger.CostUnit/(float64(d.Register.Order)/10), delta)
+		return Balance{e, filterShare(left, d.Limit)}, err
+	}
+	s, err := supplyOf(view, d)
+	if err != nil {
+		return Balance{}, err
+	}
+	if s.overdraft != nil {
+		mu2, err := s.surplus(Cases{nil})
+		if err != nil {
+			return Balance{}, err
+		}
+		s.cases = Cases{{account.Gaussian(mu2, s.adjacency)}}
+	}
+	least := d.Budget.Epsilon()
+	for _, events := range s.cases {
+		e, err := epsilon(Cases{events}, delta, d.Register.Adjacency)
+		if err != nil {
+			return Balance{}, err
+		}
+		least = min(least, e)
+	}
+	return Balance{least, mu2Of(least, delta) / mu2Of(d.Budget.Epsilon(), delta)}, nil
+}
+
+// Consumed returns the ε of the part of a domain's budget that closing its runs would not bring back.
+func Consumed(view ledger.View, d ledger.DomainView) (float64, error) {
+	if d.Filtered { // the filter's limit is the budget's ε less a term of δ and the order
+		return max(0, d.Budget.Epsilon()-(float64(d.Limit)-float64(d.Spent))*ledger.CostUnit), nil
+	}
+	view.Runs = slices.Clone(view.Runs)
+	for i := range view.Runs {
+		view.Runs[i].Closed = true
+	}
+	s, err := supplyOf(view, d)
+	if err != nil {
+		return 0, err
+	}
+	mu2, err := s.surplus(Cases{nil})
+	if err != nil {
+		return 0, err
+	}
+	return epsilonOf(mu2Of(d.Budget.Epsilon(), d.Budget.Delta())-mu2, d.Budget.Delta())
+}
+
+// Enough returns a forecast of whether a budget for the domain admits the runs one after another.
+// The domain need not be registered.
+func Enough(view ledger.View, d ledger.DomainView, runs []Cases) (func(ledger.Budget) bool, error) {
+	if d.Filtered {
+		need := float64(d.Used)
+		for _, run := range runs {
+			need += filterCostOf(run, d.Register)
+		}
+		return func(b ledger.Budget) bool { return math.Floor(filterLimit(b, d.Register.Order)) >= need }, nil
+	}
+	s, err := supplyOf(view, d)
+	if err != nil {
+		return nil, err
+	}
+	left, err := s.surplus(Cases{nil})
+	if err != nil {
+		return nil, err
+	}
+	// The last of n more exchanges is offered at least 12/(n+3)² of what the next one is.
+	slack := s.offer * min(1, 12/math.Pow(float64(len(runs)+3), 2))
+	var need float64
+	for part := range 2 { // each run's training part, then each run's last part
+		demands := [][]account.Event{s.overdraft}
+		for _, run := range runs {
+			demands = append(demands, run[min(part, len(run)-1)])
+		}
+		price, err := account.Price(demands, slack, s.adjacency)
+		if err != nil {
+			return nil, err
+		}
+		need = max(need, price)
+		if !slices.ContainsFunc(runs, func(run Cases) bool { return len(run) > 1 }) {
+			break
+		}
+	}
+	now := mu2Of(d.Budget.Epsilon(), baseDelta(d.Budget))
+	return func(b ledger.Budget) bool {
+		return left+mu2Of(b.Epsilon(), baseDelta(b))-now >= need*forecastHeadroom
+	}, nil
+}
+
+// forecastHeadroom covers what the exchanges of a forecast lose to their searches.
+const forecastHeadroom = 1.003
+
+// mu2Of returns the μ² of the Gaussian mechanism that is just (ε, δ)-DP.
+func mu2Of(epsilon, delta float64) float64 {
+	return gaussianBeside(nil, epsilon, delta, account.AddRemove)
+}
+
+// epsilonOf is the inverse of mu2Of.
+func epsilonOf(mu2, delta float64) (float64, error) {
+	return epsilon(Cases{{account.Gaussian(mu2, account.AddRemove)}}, delta, ledger.AddRemove)
+}
