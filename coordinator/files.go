@@ -228,8 +228,8 @@ func (f *phaseFiles) drop() error {
 const keptCheckpoints = 2
 
 // retain removes the checkpoints but the newest ones, and the noised sums that
-// the oldest of these covers.
-func (f *phaseFiles) retain(commits []commit, open *ledger.OpenPlan) error {
+// the oldest of these covers, but for so many of the last.
+func (f *phaseFiles) retain(commits []commit, last int, open *ledger.OpenPlan) error {
 	refs, err := f.checkpoints.List()
 	if err != nil || len(refs) == 0 {
 		return err
@@ -243,7 +243,7 @@ func (f *phaseFiles) retain(commits []commit, open *ledger.OpenPlan) error {
 		return nil // damaged: keep every sum
 	}
 	needed := map[string]bool{}
-	for _, c := range commits[min(oldest.Position.Commits, len(commits)):] {
+	for _, c := range commits[max(0, min(oldest.Position.Commits, len(commits)-last)):] {
 		needed[c.Charge.String()] = true
 	}
 	if open != nil && open.Charged {

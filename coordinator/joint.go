@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/dploda/dploda/coordinator/internal/core"
@@ -28,7 +29,7 @@ func round(run ledger.RunView, at sites.Position, state ledger.Hash) sites.Round
 	for _, p := range run.Phases[:at.Phase] {
 		b = append(binary.BigEndian.AppendUint64(b, uint64(p.Commits)), p.State[:]...)
 	}
-	return sites.Round{Position: at, State: sha256.Sum256(append(b, state[:]...))}
+	return sites.Round{Position: at, Without: sites.Set(run.Without), State: sha256.Sum256(append(b, state[:]...))}
 }
 
 // position is that of the step after so many commits.
@@ -36,30 +37,40 @@ func position(phase, commits int) sites.Position {
 	return sites.Position{Phase: uint8(phase), Step: uint32(commits) + 1}
 }
 
-// meet comes before a leader's first Plan. Nothing of a phase is charged until all sites have
-// arrived at it, in the same state.
+// meet comes before a leader's first Plan. Nothing of a phase is charged until all remaining sites have
+// arrived at it in the same state, and none of them knows of shares of this site that its ledger lacks.
 func (s *privatePhase) meet() (ended bool, _ error) {
+	if err := s.store.RequireLogVersion(); err != nil {
+		return false, s.deposedOr(err)
+	}
+	if err := s.exclude(s.c.opt.Joint.Without); err != nil {
+		return false, err
+	}
+	if !s.drawn.Joint() {
+		return false, nil
+	}
 	view := s.view()
 	if len(view.Restores) > 0 {
-		return false, fmt.Errorf("%w: %s", ledger.ErrRestoredJoint, withdrawRemedy)
+		return false, fmt.Errorf("%w: %s", ledger.ErrRestoredJoint, aloneRemedy)
 	}
 	if err := s.c.connect(); err != nil {
 		return false, err
 	}
 	p := view.Phases[s.index]
-	last := position(s.index, p.Commits)
-	if view.Open == nil || !view.Open.Sent {
-		last.Step--
+	if !p.Started {
+		if err := s.barrier(s.stop, s.index); err != nil {
+			return s.ended(err)
+		}
 	}
-	err := s.wait(s.stop, func(ctx context.Context) error { return s.c.sites.CheckSent(ctx, last, s.aboutSites) })
-	if err == nil && !p.Started {
-		err = s.barrier(s.stop, s.index)
+	exchanges := view.Open != nil && (view.Open.Sent || view.Open.Stale) // and compares the standings in that
+	if exchanges || p.Commits == p.Mechanism.Steps || p.Short() {
+		return false, nil
 	}
-	return s.ended(err)
+	return false, s.meetOthers()
 }
 
 // lingering is how long a site that has the last total stays for those that have not said so.
-// They need its share only if the relay restarts, and may have left themselves if it has.
+// They need it only if the relay restarts, and may have left themselves if it has.
 const lingering = 15 * time.Minute
 
 // part comes before the last joint phase is complete, and so before the keys are destroyed.
@@ -69,22 +80,36 @@ func (s *privatePhase) part() error {
 	}
 	ctx, cancel := context.WithTimeout(s.stop, lingering)
 	defer cancel()
-	err := s.barrier(ctx, s.index+1)
-	if errors.Is(err, context.DeadlineExceeded) && s.stop.Err() == nil || errors.As(err, new(*sites.EndedError)) {
-		s.aboutSites("this site has its model, and not all others have confirmed that they have the same: compare files_sha256 in your statements")
-		return nil
+	for s.drawn.Joint() {
+		err := s.barrier(ctx, s.index+1)
+		if errors.Is(err, context.DeadlineExceeded) && s.stop.Err() == nil {
+			s.aboutSites("this site has its model, and not all others have confirmed that they have the same: " +
+				"compare files_sha256 in your statements")
+			return nil
+		}
+		departed, ok := errors.AsType[*sites.DepartedError](err)
+		if !ok {
+			return err
+		}
+		s.aboutSites(strings.Join(departed.Causes, "; "))
+		if err := s.exclude(departed.Without); err != nil { // no step is left that would need an approval
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 // barrier is the round before a phase. Its vectors are empty, and so cost nothing.
 func (s *privatePhase) barrier(ctx context.Context, phase int) error {
-	r, masked := s.sent(sites.Position{Phase: uint8(phase)})
-	_, err := s.add(ctx, sites.Request{Round: r, Masked: masked})
-	return err
+	q := s.request(round(s.view(), sites.Position{Phase: uint8(phase)}, ledger.Hash{}))
+	q.Masked = s.c.sites.Mask(q.Round, nil)
+	return s.wait(ctx, func(ctx context.Context) error {
+		_, err := s.c.sites.Add(ctx, q)
+		return err
+	})
 }
 
-// exchange turns the share of a Plan that has its Send into the total of all sites.
+// exchange takes a Plan that has its Send one stage further: to its attempt, or from there to the total of all sites.
 func (s *privatePhase) exchange(e core.Exchange) ([]core.Event, error) {
 	open := e.Plan
 	if s.masked != open.Charge { // an earlier leader may have stored the total
@@ -92,12 +117,43 @@ func (s *privatePhase) exchange(e core.Exchange) ([]core.Event, error) {
 			return durable, err
 		}
 	}
-	q := sites.Request{Round: round(s.view(), position(s.index, int(open.Plan.Step)), open.Plan.State), Dim: s.Dim}
-	var err error
-	if q.Masked, err = s.storedShare(s.Name, open.Charge); errors.As(err, new(absent)) {
-		return nil, err
+	q := s.stepRequest(open)
+	if open.Attempt == (ledger.Hash{}) {
+		agreed := core.Agreed{Charge: open.Charge}
+		err := s.wait(s.stop, func(ctx context.Context) (err error) {
+			agreed.Attempt, err = s.c.sites.Attempt(ctx, q)
+			return err
+		})
+		if err != nil {
+			return s.conclude(open, nil, err)
+		}
+		return []core.Event{agreed}, nil
 	}
-	total, err := s.add(s.stop, q)
+	q.Round.Attempt = open.Attempt
+	switch share, err := s.storedShare(open.Charge); {
+	case errors.As(err, new(absent)):
+		return nil, err
+	case err == nil: // else the relay may have it
+		q.Masked = s.c.sites.Bind(q.Round, share)
+	}
+	var total []int32
+	err := s.wait(s.stop, func(ctx context.Context) (err error) {
+		total, err = s.c.sites.Add(ctx, q)
+		return err
+	})
+	s.mechanism.Rescale(total, open.Without.Len())
+	return s.conclude(open, total, err)
+}
+
+// conclude turns the outcome of a wait for the open Plan's total into events. It fetches a total that another site has.
+func (s *privatePhase) conclude(open ledger.OpenPlan, total []int32, err error) ([]core.Event, error) {
+	if ahead, ok := errors.AsType[*sites.AheadError](err); ok {
+		q := s.stepRequest(open)
+		err = s.wait(s.stop, func(ctx context.Context) (err error) {
+			total, err = s.c.sites.Fetch(ctx, q, ahead.Site)
+			return err
+		})
+	}
 	switch ended, err := s.ended(err); {
 	case errors.Is(err, ErrStopped):
 		return []core.Event{core.Stop{}, core.Done{}}, nil
@@ -112,18 +168,42 @@ func (s *privatePhase) exchange(e core.Exchange) ([]core.Event, error) {
 	return s.publish(open, total)
 }
 
-func (s *privatePhase) add(ctx context.Context, q sites.Request) (total []int32, _ error) {
-	for i, p := range s.view().Phases[:q.Round.Phase] {
+// request returns what the site brings to any round.
+func (s *privatePhase) request(r sites.Round) sites.Request {
+	view := s.view()
+	q := sites.Request{Round: r, Standing: standing(view, s.index), Earlier: s.earlier, Waiting: s.aboutSites}
+	for i, p := range view.Phases[:r.Phase] {
 		if p.Short() {
 			q.Ended = append(q.Ended, position(i, p.Commits))
 		}
 	}
-	q.Earlier, q.Waiting = s.sent, s.aboutSites
-	err := s.wait(ctx, func(ctx context.Context) (err error) {
-		total, err = s.c.sites.Add(ctx, q)
-		return err
-	})
-	return total, err
+	return q
+}
+
+// stepRequest returns what the site brings to the rounds of the open Plan.
+func (s *privatePhase) stepRequest(open ledger.OpenPlan) sites.Request {
+	q := s.request(round(s.view(), position(s.index, int(open.Plan.Step)), open.Plan.State))
+	q.Dim = s.Dim
+	q.Ticket = open.Charge
+	return q
+}
+
+// earlier implements sites.Request.Earlier.
+func (s *privatePhase) earlier(at sites.Position) (state [32]byte, total []int32) {
+	view := s.view()
+	if at.Step == 0 {
+		return round(view, at, ledger.Hash{}).State, nil
+	}
+	p := view.Phases[at.Phase]
+	if int(at.Step) > p.Commits {
+		return round(view, at, p.State).State, nil
+	}
+	c := commitsOf(s.c.ledger.fsm.events(), s.c.run, p.Mechanism.Phase)[at.Step-1]
+	files, err := openPhaseFiles(s.store.replicas, s.c.run, p.Mechanism.Phase)
+	if err == nil {
+		total, _ = files.sum(s.Tenure, c.Blob, c.Plan, c.Charge) // without it the other site waits, and says for whom
+	}
+	return round(view, at, c.PrevState).State, total
 }
 
 // aboutSites reports a note, and keeps it in the log for an owner who looks later.
@@ -133,18 +213,17 @@ func (s *privatePhase) aboutSites(note string) {
 	}
 }
 
-const withdrawRemedy = "leave the run with 'dploda sites withdraw', which tells the other sites"
-
 // wait lets do wait for the other sites as long as this replica leads, and is not asked to stop.
 func (s *privatePhase) wait(ctx context.Context, do func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.Tenure, cancel)()
-	switch err := s.Heartbeat.Suspend(func() error { return do(ctx) }); {
+	err := s.Heartbeat.Suspend(func() error { return do(ctx) })
+	switch rolledBack, ok := errors.AsType[*sites.RolledBackError](err); {
+	case ok:
+		return s.countRolledBack(rolledBack)
 	case errors.Is(err, sites.ErrLost):
-		return fmt.Errorf("%w: %s", err, withdrawRemedy)
-	case errors.Is(err, sites.ErrRolledBack):
-		return fmt.Errorf("%w. If the state folder was copied or restored, %s. Otherwise the relay or another site lies: replace the relay, and start again", err, withdrawRemedy)
+		return fmt.Errorf("%w: %s", err, aloneRemedy)
 	case !errors.Is(err, context.Canceled):
 		return err
 	case s.Tenure.Err() != nil:
@@ -159,11 +238,8 @@ func (s *privatePhase) ended(err error) (bool, error) {
 	if !ok {
 		return false, err
 	}
-	cause := ", since crashes there have used up its reserve of charges"
-	if end.Withdrawn {
-		cause = ""
-	}
-	s.aboutSites(fmt.Sprintf("%v%s: phase %s ends after %d of %d steps. This site keeps what was released until now, and spends nothing on the other steps",
-		end, cause, s.Name, s.phaseView().Commits, s.mechanism.Steps))
+	s.aboutSites(fmt.Sprintf("%v, since crashes there have used up its reserve of charges: phase %s ends after %d of %d "+
+		"steps. This site keeps what was released until now, and spends nothing on the other steps",
+		end, s.Name, s.phaseView().Commits, s.mechanism.Steps))
 	return true, nil
 }

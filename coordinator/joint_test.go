@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -26,6 +24,7 @@ type jointTrial struct {
 	network sitestest.Network
 	roster  sites.Roster
 	sites   []*trial
+	without map[int]sites.Set // by site
 
 	mu     sync.Mutex
 	masked map[string][]int32 // by site and round
@@ -34,7 +33,7 @@ type jointTrial struct {
 func siteSecret(i int) [32]byte { return [32]byte{1, byte(i)} }
 
 func newJointTrial(t *testing.T, k, steps, reserve int) *jointTrial {
-	j := &jointTrial{t: t, masked: map[string][]int32{}}
+	j := &jointTrial{t: t, masked: map[string][]int32{}, without: map[int]sites.Set{}}
 	for i := range k {
 		j.roster.Names, j.roster.Keys = append(j.roster.Names, fmt.Sprint("s", i)), append(j.roster.Keys, sites.PublicKeyOf(siteSecret(i)))
 	}
@@ -56,7 +55,8 @@ func (j *jointTrial) join(x *trial, i int) *trial {
 			before(o)
 		}
 		o.Joint = &sites.Joint{
-			Secret: func() ([32]byte, error) { return siteSecret(i), nil },
+			Without: j.without[i],
+			Secret:  func() ([32]byte, error) { return siteSecret(i), nil },
 			Connect: func(secret [32]byte) (sites.Adder, error) {
 				m, err := sites.NewMember(j.roster, secret, sites.WrapGroupKey(secret, [32]byte{2}))
 				return watchedLink{&sites.Link{Member: m, Transport: &j.network}, j, i}, err
@@ -161,14 +161,14 @@ func TestASiteCrashesAtEveryArrow(t *testing.T) {
 	j.sites[0].arrow = func(name string) error { arrows = append(arrows, name); return nil }
 	wait, _ := j.start(1)
 	j.finish(wait)
-	for _, name := range []string{"share durable", "before send", "after send", "total arrived"} {
+	for _, name := range []string{"share durable", "before send", "after send", "before bind", "total arrived"} {
 		if !slices.Contains(arrows, name) {
 			t.Fatalf("there is no arrow %q among %q", name, arrows)
 		}
 	}
 	lastComplete := len(arrows) - 3
 	for i, name := range arrows {
-		if !testtier.Full(t) && slices.Index(arrows, name) < i && i < len(arrows)-22 { // each kind once, and all of the last step
+		if !testtier.Full(t) && slices.Index(arrows, name) < i && i < len(arrows)-24 { // each kind once, and all of the last step
 			continue
 		}
 		j := newJointTrial(t, 2, 2, 1)
@@ -223,71 +223,6 @@ func TestASiteWithoutChargesEndsThePhaseForAll(t *testing.T) {
 	}
 	if !slices.ContainsFunc(j.sites[1].observed, func(p Progress) bool { return strings.Contains(p.Note, "site s0 has ended the phase") }) {
 		t.Error("site 1 was not told")
-	}
-}
-
-func TestAWithdrawalCostsTheOthersOneChargeAtMost(t *testing.T) {
-	t.Parallel()
-	j := newJointTrial(t, 3, 3, 1)
-	wait, _ := j.start(1)
-	crashAtNext(j.sites[0], "before plan", 0)
-	m, err := sites.NewMember(j.roster, siteSecret(0), [32]byte{})
-	if err == nil {
-		err = m.Withdrawal().Send(t.Context(), &j.network)
-	}
-	if err := errors.Join(err, wait()); err != nil {
-		t.Fatal(err)
-	}
-	for _, x := range j.sites[1:] {
-		told := slices.ContainsFunc(x.observed, func(p Progress) bool { return strings.Contains(p.Note, "site s0 has withdrawn") })
-		if charges, commits := chargesOf(x); charges > 1 || commits != 0 || !told || !x.view().Complete() {
-			t.Errorf("%d charges and %d commits; told: %v", charges, commits, told)
-		}
-	}
-}
-
-func TestNoSecondShareGoesUnderAMask(t *testing.T) {
-	t.Parallel()
-	for want, damage := range map[error]func(j *jointTrial, x *trial){
-		sites.ErrLost: func(j *jointTrial, x *trial) {
-			crashAtNext(x, "after send", 0)
-			files, _ := filepath.Glob(filepath.Join(runFolder(x.dir, x.id.ID), "*", "shares", "sums", "*"))
-			for _, file := range files {
-				os.Remove(file)
-			}
-		},
-		sites.ErrRolledBack: func(j *jointTrial, x *trial) {
-			crashAtNext(x, "before plan", 1)
-			backup := memoryDir(t)
-			if err := errors.Join(os.CopyFS(backup, os.DirFS(x.dir)), os.Chmod(backup, 0o700)); err != nil {
-				t.Fatal(err)
-			}
-			crashAtNext(x, "before plan", 1)
-			x.dir = backup
-		},
-		ledger.ErrRestoredJoint: func(j *jointTrial, x *trial) {
-			crashAtNext(x, "before plan", 1)
-			site, err := OpenStore(x.dir, nil)
-			if err == nil {
-				err = errors.Join(site.Propose(func(prev ledger.Hash) ledger.Entry {
-					return ledger.Restore{Run: x.id.ID, Prev: prev, Phase: "finetune", Incarnation: ledger.Incarnation{1}, Reason: "lost"}
-				}), site.Close())
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-		},
-	} {
-		j := newJointTrial(t, 2, 3, 1)
-		_, stop := j.start(1)
-		x := j.sites[0]
-		damage(j, x)
-		before, _ := chargesOf(x)
-		err := x.process(t.Context())
-		if after, _ := chargesOf(x); !errors.Is(err, want) || after != before || !strings.Contains(err.Error(), "dploda sites withdraw") {
-			t.Errorf("got %v and %d more charges, want %v", err, after-before, want)
-		}
-		stop()
 	}
 }
 

@@ -18,8 +18,9 @@ import (
 type privatePhase struct {
 	phaseLoop
 	c         *Coordinator
-	mechanism plan.Mechanism
-	index     int // among the run's phases
+	mechanism plan.Mechanism // as admitted
+	drawn     plan.Mechanism // that of the noise: in a joint phase among the sites that remain
+	index     int            // among the run's phases
 	examples  int
 	shares    *phaseFiles // nil unless the phase is joint
 
@@ -50,7 +51,7 @@ func newPrivatePhase(c *Coordinator, p Phase, index int, observe func(Progress))
 		files.checkpoints.InjectFaults(c.opt.fault)
 		files.sums.InjectFaults(c.opt.fault)
 	}
-	s := &privatePhase{c: c, mechanism: p.Mechanism, index: index, examples: p.Examples}
+	s := &privatePhase{c: c, mechanism: p.Mechanism, drawn: p.Mechanism, index: index, examples: p.Examples}
 	s.phaseLoop = newPhaseLoop(s, driver.Driver{Name: p.Mechanism.Phase, Dim: p.Mechanism.Dim, Log: c.log, Workers: c.workers, Arrow: c.arrow}, c.store, files, p.Learner)
 	s.observe = observe
 	if p.Mechanism.Joint() {
@@ -148,7 +149,7 @@ func (s *privatePhase) stepDown() {
 
 // HoldSum binds a sum to the Plan that it was computed for, not to the one that may be open now.
 func (s *privatePhase) HoldSum(values []int32) error {
-	sum, err := noise.NewExactSum(s.mechanism, s.plan, values)
+	sum, err := noise.NewExactSum(s.drawn, s.plan, values)
 	if err == nil {
 		s.sum = &sum
 	}

@@ -17,7 +17,7 @@ import (
 
 func (s *privatePhase) Do(effect core.Effect) ([]core.Event, error) {
 	switch e := effect.(type) {
-	case core.ProposePlan, core.ProposeSend, core.ProposeCommit:
+	case core.ProposePlan, core.ProposeSend, core.ProposeBind, core.ProposeCommit:
 		return s.propose(e)
 	case core.ProposeCharge:
 		// A noised sum that finds no room on the disk would waste the charge.
@@ -27,7 +27,7 @@ func (s *privatePhase) Do(effect core.Effect) ([]core.Event, error) {
 		return s.propose(e)
 	case core.ProposeComplete:
 		s.announceShort()
-		if s.shares != nil {
+		if s.drawn.Joint() {
 			if err := s.part(); err != nil {
 				return nil, err
 			}
@@ -56,7 +56,7 @@ func (s *privatePhase) Do(effect core.Effect) ([]core.Event, error) {
 
 // reserve makes room for what a charge pays for. A total can be fetched again, and a share cannot.
 func (s *privatePhase) reserve() error {
-	if s.shares != nil {
+	if s.drawn.Joint() {
 		return s.shares.reserveSum(s.Dim + sites.MACWords)
 	}
 	return s.files.reserveSum(s.Dim)
@@ -114,6 +114,10 @@ func (s *privatePhase) entry(effect core.Effect) (kind string, build func(prev l
 		return "send", func(prev ledger.Hash) ledger.Entry {
 			return ledger.Send{Run: run, Prev: prev, Plan: e.Plan, Charge: e.Charge, Blob: e.Blob}
 		}
+	case core.ProposeBind:
+		return "bind", func(prev ledger.Hash) ledger.Entry {
+			return ledger.Bind{Run: run, Prev: prev, Plan: e.Plan, Attempt: e.Attempt}
+		}
 	case core.ProposeCommit:
 		return "commit", func(prev ledger.Hash) ledger.Entry {
 			return ledger.Commit{Run: run, Prev: prev, Plan: e.Plan, Charge: e.Charge, Blob: e.Blob, PrevState: e.PrevState, NewState: e.NewState}
@@ -133,7 +137,7 @@ func (s *privatePhase) drawSample(e core.DrawSample) ([]core.Event, error) {
 	if s.source != nil {
 		s.source.Wipe()
 	}
-	s.source = s.c.secrets.source(s.mechanism, e.Plan.Plan.Step)
+	s.source = s.c.secrets.source(s.drawn, e.Plan.Plan.Step)
 	named := s.c.secrets.plan(s.mechanism, e.Plan.Plan)
 	sampled := core.Sampled{Plan: e.Plan.ID, IDs: sampler.Coins(s.c.secrets.key, named).Sample(s.examples)}
 	if s.kinds != nil || s.mixes {
@@ -172,13 +176,14 @@ func (s *privatePhase) addNoise(e core.AddNoise) ([]core.Event, error) {
 	if s.sum == nil || s.source == nil {
 		return nil, errors.New("there is no sum to add noise to")
 	}
-	if s.shares != nil {
+	if s.drawn.Joint() {
 		return s.addShare(e.Plan)
 	}
 	noised, err := noise.AddNoise(*s.sum, s.receipt, s.source)
 	if err := s.noiseUsed(err); err != nil {
 		return nil, err
 	}
+	s.mechanism.Rescale(noised.Values(), e.Plan.Without.Len())
 	return s.publish(e.Plan, noised.Values())
 }
 
@@ -225,7 +230,10 @@ func (s *privatePhase) takeIn(open ledger.OpenPlan, noised []int32) error {
 
 func (s *privatePhase) findNoised(e core.FindNoised) ([]core.Event, error) {
 	find := s.recoverSum
-	if s.shares != nil {
+	switch {
+	case e.Plan.Stale:
+		find = s.recoverStale
+	case s.drawn.Joint():
 		find = s.recoverShare
 	}
 	if found, err := find(e.Plan); found != nil || err != nil {
@@ -288,11 +296,9 @@ func (s *privatePhase) checkpoint(e core.Checkpoint) ([]core.Event, error) {
 }
 
 func (s *privatePhase) retain() error {
-	commits := s.commits()
-	if s.shares != nil {
-		if err := s.retainShares(commits); err != nil {
-			return err
-		}
+	open := s.view().Open
+	if s.shares == nil {
+		return s.files.retain(s.commits(), 0, open)
 	}
-	return s.files.retain(commits, s.view().Open)
+	return errors.Join(s.retainShares(open), s.files.retain(s.commits(), 1, open)) // another site may lack the last total
 }

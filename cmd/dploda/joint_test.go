@@ -12,8 +12,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-
-	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // A hospital is one site of a joint run, with a folder of its own.
@@ -174,22 +172,6 @@ func TestTwoMachinesAndAClusterTrainOneModel(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-}
-
-func TestASiteWithdrawsAndTheOtherIsTold(t *testing.T) {
-	testtier.Need(t, "runs two sites")
-	t.Parallel()
-	all, code := proposeJointRun(t, twoClasses, "north", "south")
-	north, south := all[0], all[1]
-	for _, h := range all {
-		start(t, h.with("sites", "approve", h.path("run.yaml"), code)...).endsWith(0, "each site adds the whole noise")
-	}
-	stays, leaves := start(t, north.runs()...), start(t, south.runs()...)
-	leaves.until(func() bool { return south.steps() >= 2 })
-	leaves.strike(syscall.SIGTERM)
-	start(t, south.with("sites", "withdraw", south.path("run.yaml"))...).endsWith(0, "has withdrawn")
-	stays.endsWith(1, `(?s)south has withdrawn.*keeps what was released.*too little for a useful result.*sites withdraw`)
-	start(t, south.runs()...).endsWith(1, "dploda: ")
 }
 
 // Alone, 300 units would get a score, for nearly a tenth of them.

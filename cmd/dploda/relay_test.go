@@ -89,7 +89,9 @@ func addAtRelay(t *testing.T, address string, k, dim, rounds int, options ...nat
 			}
 			for step := range rounds + 1 { // a barrier first, as in a run
 				r, masked := sent(sites.Position{Step: uint32(step)})
-				total, err := link.Add(ctx, sites.Request{Round: r, Dim: len(masked) - sites.MACWords, Masked: masked, Earlier: sent, Waiting: func(text string) { why = text }})
+				total, err := link.Add(ctx, sites.Request{Round: r, Dim: len(masked) - sites.MACWords, Masked: masked,
+					Earlier: func(sites.Position) ([32]byte, []int32) { return [32]byte{}, nil },
+					Waiting: func(text string) { why = text }})
 				if !slices.Equal(total, slices.Repeat([]int32{int32(k*(k-1)/2 + k*step)}, dim*min(1, step))) || err != nil {
 					t.Errorf("site %d has not the total of step %d: %v, %s", i, step, err, why)
 					cancel()

@@ -28,7 +28,7 @@ import (
 
 func newSites() *cobra.Command {
 	cmd := parent("sites", "Train one model with other sites, while no image leaves its own",
-		newSitesTrial(), newSitesHost(), newSitesJoin(), newSitesApprove(), newSitesWithdraw())
+		newSitesTrial(), newSitesHost(), newSitesJoin(), newSitesApprove(), newSitesContinue(), newSitesWithdraw())
 	cmd.Long = `sites sets up a joint run. One site hosts it and the others join; each then approves
 what came of that, and starts it with 'dploda run' or 'dploda submit'. All need a relay that they
 can reach ('dploda relay'). docs/sites.md explains it, and 'dploda sites trial' shows it.`

@@ -93,6 +93,9 @@ func (m Mechanism) Without(sites int) Mechanism {
 // Rescale multiplies a total that was released without so many sites by σ_total/σ'_total, in place. Its noise is then
 // that of Total, which the learners count on: they see a run with fewer units than its nominal size.
 func (m Mechanism) Rescale(total []int32, sites int) {
+	if sites == 0 {
+		return
+	}
 	planned := m.totalSigma()
 	drawn := m.Without(sites).totalSigma()
 	for i, v := range total {

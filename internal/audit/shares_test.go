@@ -17,11 +17,16 @@ type faulty struct {
 	mask func(sites.Round, []int32) []int32
 }
 
+// Bind leaves the site's own way of masking to the round that the relay sees.
+func (f faulty) Bind(r sites.Round, masked []int32) []int32 {
+	return f.mask(r, masked[:len(masked)-sites.MACWords])
+}
+
 func (f faulty) Mask(r sites.Round, share []int32) []int32 {
 	if r.Step == 0 { // a barrier
 		return f.Link.Mask(r, share)
 	}
-	return f.mask(r, share)
+	return slices.Concat(share, make([]int32, sites.MACWords))
 }
 
 // withoutNoise has the last site send its exact sum.

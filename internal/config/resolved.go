@@ -47,7 +47,7 @@ func (r *RunSpec) Hash() string {
 		r.Workers, r.CheckpointEvery, r.Data.SkipChecks = Workers{}, 0, nil
 		r.Base, r.Data.Folder, r.Data.Units, r.Data.Manifest, r.Evaluate.Features = "", "", "", "", ""
 		r.NameEncoder(elsewhere)
-		r.Sites = r.Sites.withoutRelay()
+		r.Sites = r.Sites.hashed()
 		return r
 	}))
 }

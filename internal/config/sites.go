@@ -34,6 +34,9 @@ type Sites struct {
 	GroupKey string `yaml:"group_key"`
 	// Approved is the code of the agreement, as 'dploda sites approve' has written it.
 	Approved string `yaml:"approved,omitempty"`
+	// Without lists the sites that the run goes on without, as 'dploda sites continue' has written it. It may grow
+	// while the run lasts.
+	Without []string `yaml:"without,omitempty"`
 }
 
 // Site is an entry of Sites.Roster.
@@ -57,6 +60,16 @@ func (s *Sites) Units() (n int) {
 		n += site.Units
 	}
 	return n
+}
+
+// LeftOut returns Without as a set, with bit i for site i of Roster.
+func (s *Sites) LeftOut() (set uint64) {
+	for i, site := range s.Roster {
+		if slices.Contains(s.Without, site.Name) {
+			set |= 1 << i
+		}
+	}
+	return set
 }
 
 // ID is Run of a valid section.
@@ -92,21 +105,22 @@ func (r *RunSpec) TakeSettings(from *RunSpec) {
 
 // Agreed is the text that all sites of a joint run must have in common. Base and encoder count by their hashes instead.
 func (r *RunSpec) Agreed() []byte {
-	common, s := defaultRun(), *r.Sites
+	common, s := defaultRun(), *r.Sites.hashed()
 	common.TakeSettings(r)
-	s.Relay, s.Self, s.Names, s.GroupKey, s.Approved = "", "", nil, "", ""
+	s.Self, s.Names, s.GroupKey, s.Approved = "", nil, "", ""
 	common.Sites, common.Base, common.Evaluate = &s, "", Evaluate{}
 	common.NameEncoder(elsewhere)
 	return common.Resolved()
 }
 
-// withoutRelay is the section as a run's hash has it.
-func (s *Sites) withoutRelay() *Sites {
+// hashed returns the section without what may change while the run lasts.
+func (s *Sites) hashed() *Sites {
 	if s == nil {
 		return nil
 	}
 	rest := *s
 	rest.Relay = ""
+	rest.Without = nil
 	return &rest
 }
 
@@ -140,6 +154,10 @@ func (r *RunSpec) checkSites(c *checker) {
 		c.require("sites.roster", !slices.ContainsFunc(s.Roster[:i], func(o Site) bool { return o.Name == site.Name || o.Key == site.Key }), "has the name or the key of site %s twice", site.Name)
 	}
 	c.require("sites.self", s.Index() >= 0, "must be a name in sites.roster, unlike %q", s.Self)
+	for _, name := range s.Without {
+		other := slices.ContainsFunc(s.Roster, func(site Site) bool { return site.Name == name && name != s.Self })
+		c.require("sites.without", other, "must name other sites of sites.roster, unlike %q", name)
+	}
 	c.within("sites.trusted", s.Trusted, 1, len(s.Roster))
 	c.require("privacy.delta", r.Privacy.Delta*float64(s.Units()) < 1, "must be less than one over the %d %s of all sites, not %v", s.Units(), r.Data.counted(), r.Privacy.Delta)
 

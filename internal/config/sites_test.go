@@ -23,6 +23,7 @@ func TestAJointConfigIsChecked(t *testing.T) {
 	for _, c := range [][3]string{
 		{"ws://relay", "ws://user:word@relay", "without a login"},
 		{"self: south", "self: west", "a name in sites.roster"},
+		{"self: south", "self: south\n  without: [south]", "other sites of sites.roster"},
 		{"trusted: 1", "trusted: 3", "sites.trusted"},
 		{"key: k2", "key: k1", "twice"},
 		{"delta: 1e-5", "delta: 1e-3", "of all sites"},
@@ -45,6 +46,7 @@ func TestSitesAgreeOnAllThatDecidesTheModel(t *testing.T) {
 	}{
 		{"ws://relay", "wss://moved", true, true},
 		{"sites:", "workers: {count: 3}\nsites:", true, true},
+		{"self: south", "self: south\n  without: [north]", true, true},
 		{"domain: scans", "domain: other", true, false},
 		{"self: south", "self: north", true, false},
 		{"trusted: 1", "trusted: 2", false, false},

@@ -53,7 +53,8 @@ func (r *run) joint(state string) *sites.Joint {
 	}
 	r.relay = cmp.Or(r.relay, &transport.Conn{Address: s.Relay})
 	return &sites.Joint{
-		Secret: keystore.Store{State: state, Sites: s}.Secret,
+		Secret:  keystore.Store{State: state, Sites: s}.Secret,
+		Without: sites.Set(s.LeftOut()),
 		Connect: func(secret [32]byte) (sites.Adder, error) {
 			member, err := keystore.Member(s, secret)
 			if err != nil {

@@ -8,14 +8,14 @@
 //
 // The caller
 //
-//  1. masks at most one vector for a Round, ever;
-//  2. makes a masked vector durable before Link.Add, and gives the same one after a restart;
-//  3. keeps it until the next round has its total, for a relay that has forgotten it.
+//  1. makes a masked share durable before it asks for the step's Attempt, and has a new ticket for any other share;
+//  2. makes that Attempt durable before it binds the share to it, and binds it to no other;
+//  3. keeps the last total, for a site that has missed it.
 package sites
 
 import "context"
 
-// Version is that of the messages and the masks.
+// Version is that of invitations, agreements and masks. The messages have their own.
 const Version = 1
 
 // A Message is what a Machine wants published.

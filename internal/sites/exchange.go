@@ -3,8 +3,6 @@ package sites
 import (
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 )
 
 // patience is how many ticks a round may take before the site says what it waits for.
@@ -15,7 +13,8 @@ const patience = 4
 type exchange struct {
 	*Member
 	Request
-	asksOnly bool // see Link.CheckSent
+	asksOnly bool // see Link.Meet
+	standing signedStanding
 	notices  []notice
 
 	seq      uint64 // of the last poll
@@ -36,7 +35,7 @@ type exchange struct {
 type repair struct {
 	introduce bool
 	send      bool
-	at        Position
+	round     Round
 	from      int
 	fetch     bool
 	received  int
@@ -83,7 +82,10 @@ func (x *exchange) tell(why string) {
 
 func (x *exchange) poll(r repair) Message {
 	x.seq++
-	p := poll{pollHeader: pollHeader{Seq: x.seq, Run: x.roster.Run, Waiting: !x.asksOnly, Round: x.Round, Fetch: r.fetch, From: uint16(r.received)}, notices: x.notices}
+	p := poll{notices: x.notices, pollHeader: pollHeader{
+		Seq: x.seq, Run: x.roster.Run, Standing: x.standing,
+		Waiting: !x.asksOnly, Round: x.Round, Fetch: r.fetch, From: uint16(r.received),
+	}}
 	if r.introduce {
 		p.keys = x.roster.signingKeys()
 	}
@@ -107,7 +109,7 @@ func (x *exchange) Receive(m Message) []Message {
 	default:
 		x.trouble = "the relay has sent " + errMalformed.Error()
 		if errors.Is(err, errVersion) {
-			x.trouble = fmt.Sprintf("the relay speaks version %d of the protocol, and this dploda version %d: use the same dploda everywhere", m.Data[0], Version)
+			x.trouble = fmt.Sprintf("the relay speaks version %d of the protocol, and this dploda version %d: use the same dploda everywhere", m.Data[0], messageVersion)
 		}
 	}
 	return nil
@@ -143,37 +145,29 @@ func (x *exchange) follow(s status) []Message {
 	if x.silent = 0; s.Refusal == unknownSession {
 		return x.mend(repair{introduce: true})
 	}
-	if x.err = x.verdict(s); x.err != nil || x.asksOnly {
+	s = x.authentic(s)
+	if x.asksOnly {
+		s.Missing = x.unheard(s)
+	}
+	if x.err = x.verdict(s); x.err != nil || x.asksOnly && s.Missing == 0 {
 		x.done = true
 		return nil
 	}
-	if x.missing = x.names(s.Missing); s.Differ != 0 {
-		x.trouble = fmt.Sprintf("this site and %s have different settings, versions or models, so their sums cannot be added: compare their codes and 'dploda version'", x.names(s.Differ))
+	x.missing = x.awaited(s.Missing, s.Behind)
+	if x.asksOnly {
+		return nil
 	}
-	r := repair{at: s.Need, from: int(s.Have), received: chunks(len(x.total))}
-	r.send, r.fetch = s.Need != x.Round.Position || r.from < chunks(x.Dim+MACWords), r.received < int(s.Ready)
+	if s.Differ != 0 {
+		x.trouble = fmt.Sprintf("this site and %s have different settings, versions or models, so their sums cannot be "+
+			"added: compare their codes and 'dploda version', and ask whether a state folder was rolled back", x.list(s.Differ))
+	}
+	r := repair{round: s.Need, from: int(s.Have), received: chunks(len(x.total))}
+	r.send = s.Need != x.Round || s.Missing.has(x.self)
+	r.fetch = r.received < int(s.Ready)
 	if !r.send && !r.fetch {
 		return nil
 	}
 	return x.mend(r)
-}
-
-// verdict is why the round cannot have a total.
-func (x *exchange) verdict(s status) error {
-	if s.Sent.Compare(x.Round.Position) > 0 {
-		return ErrRolledBack
-	}
-	if x.asksOnly {
-		return nil
-	}
-	keys := x.roster.signingKeys()
-	if i := slices.IndexFunc(s.notices, func(n notice) bool { return n.ends(x.Round.Position) && n.valid(x.session, keys) }); i >= 0 {
-		return &EndedError{x.roster.Names[s.notices[i].Site], s.notices[i].At == everywhere}
-	}
-	if x.Masked == nil && s.Missing&(1<<x.self) != 0 {
-		return ErrLost
-	}
-	return nil
 }
 
 // mend makes a repair, but the same one only once in a tick.
@@ -182,29 +176,30 @@ func (x *exchange) mend(r repair) (out []Message) {
 		return nil
 	}
 	x.repaired, x.fresh = r, x.seq+1
-	switch order := r.at.Compare(x.Round.Position); {
-	case r.send && order == 0:
-		out = x.window(x.Round, x.Masked, r.from)
-	case r.send && order < 0:
-		round, masked := x.Earlier(r.at)
-		out = x.window(round, masked, r.from)
+	if r.send {
+		out = x.window(r.round, x.vectorOf(r.round), r.from)
 	}
 	return append(out, x.poll(r))
 }
 
-// names lists the other sites of a set.
-func (x *exchange) names(set uint64) string {
-	var names []string
-	for i, name := range x.roster.Names {
-		if set&(1<<i) != 0 && i != x.self {
-			names = append(names, name)
-		}
+// vectorOf returns the site's masked vector of a round that the relay asks for, or nil. The relay names that round, so
+// nothing is ever masked here for a round of shares: a known vector under its masks would give them away.
+func (x *exchange) vectorOf(r Round) []int32 {
+	if r == x.Round {
+		return x.Masked
 	}
-	switch len(names) {
-	case 0:
-		return ""
-	case 1:
-		return "site " + names[0]
+	sender := r.senders(len(x.pairs)).has(x.self)
+	if !r.public() || !sender || r.Without != x.Round.Without || r.compare(x.Round) >= 0 {
+		return nil
 	}
-	return "sites " + strings.Join(names, ", ")
+	switch state, total := x.Earlier(r.Position); {
+	case state != r.State:
+	case r.Stage == stageShares: // a barrier
+		return x.Mask(r, nil)
+	case r.Stage == stageTickets && r.Position == x.Round.Position:
+		return x.Mask(r, x.ticketVector(x.Ticket))
+	case r.Stage == stageHandOver && total != nil:
+		return x.Mask(r, total)
+	}
+	return nil
 }

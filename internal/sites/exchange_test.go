@@ -1,7 +1,9 @@
 package sites
 
 import (
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -51,7 +53,7 @@ func TestAnyFaultsCostTimeAlone(t *testing.T) {
 	}
 }
 
-func TestALatecomerGetsItsTotalFromARestartedRelay(t *testing.T) {
+func TestALatecomerGetsItsTotalThoughTheRelayHasRestarted(t *testing.T) {
 	s := simulate(t, 3, 100, 2)
 	s.alter = func(m Message) []Message {
 		if decoded, _ := decode(m.Data); m.Subject == s.sites[2].link.down() {
@@ -72,6 +74,7 @@ func TestAllSeeWhomTheyWaitFor(t *testing.T) {
 	s := simulate(t, 4, 10, 1)
 	s.sites[1].away, s.sites[3].away = true, true
 	s.stuck(0, "waiting for sites s1, s3")
+	s.stuck(0, "'dploda sites continue CONFIG --without s1,s3'")
 	s.sites[1].away = false
 	s.stuck(0, "waiting for site s3")
 	s.alter = func(Message) []Message { return nil }
@@ -121,7 +124,7 @@ func TestALyingRelayIsCaught(t *testing.T) {
 	}
 }
 
-func TestARelayCannotInventAWithdrawal(t *testing.T) {
+func TestARelayCannotInventAWithdrawalOrARollback(t *testing.T) {
 	s := simulate(t, 3, 5, 1)
 	s.sites[2].away = true
 	forged := s.sites[1].link.notice(everywhere)
@@ -130,6 +133,9 @@ func TestARelayCannotInventAWithdrawal(t *testing.T) {
 		decoded, _ := decode(m.Data)
 		if answer, ok := decoded.(status); ok {
 			answer.notices = []notice{forged, {Site: 200, At: everywhere}, s.sites[2].link.notice(Position{0, 7})}
+			ahead := s.sites[1].link.signStanding(Standing{Totals: 9, Without: only(1)})
+			ahead.Site = 2
+			answer.standings = []signedStanding{ahead, {Site: 200, Standing: Standing{Totals: 9}}, {Standing: Standing{Totals: 9}}}
 			m.Data = answer.encode()
 		}
 		return []Message{m}
@@ -173,7 +179,7 @@ func TestASiteInAnotherStateIsNamed(t *testing.T) {
 
 func TestUnlikeVersionsAndMalformedMessagesGetASentence(t *testing.T) {
 	for want, alter := range map[string]func(m Message) []byte{
-		"the relay speaks version 2": func(m Message) []byte { return append([]byte{Version + 1}, m.Data[1:]...) },
+		"the relay speaks version 3": func(m Message) []byte { return append([]byte{messageVersion + 1}, m.Data[1:]...) },
 		"has sent a malformed":       func(m Message) []byte { return append(m.Data, 0) },
 	} {
 		s := simulate(t, 2, 5, 1)
@@ -196,17 +202,75 @@ func TestUnlikeVersionsAndMalformedMessagesGetASentence(t *testing.T) {
 	s.stuck(0, "malformed or oversized")
 }
 
-func TestAWithdrawalEndsTheOthersRounds(t *testing.T) {
-	s := simulate(t, 3, 5, 2)
-	s.sites[2].away = true
-	s.tick()
-	w := &withdrawing{Withdrawal: s.sites[2].link.Withdrawal()}
+func (s *simulation) withdraw(site int) {
+	s.t.Helper()
+	s.sites[site].away = true
+	s.kill(site)
+	w := &withdrawing{Withdrawal: s.sites[site].link.Withdrawal()}
 	for _, answer := range s.relay.Receive(w.Tick(nil)[0]) {
 		w.Receive(answer)
 	}
+	if !w.Done() {
+		s.t.Fatal("the relay does not confirm the withdrawal")
+	}
+}
+
+// Site 1 is gone without a word, site 2 has sent its vector before it withdraws, and site 3 has not.
+func TestAWaitingSiteHearsOfEveryWithdrawal(t *testing.T) {
+	s := simulate(t, 4, 5, 2)
+	s.sites[1].away = true
+	s.sites[3].away = true
+	s.tick()
+	s.withdraw(2)
+	s.withdraw(3)
 	s.run(2)
-	if end, ok := errors.AsType[*EndedError](s.sites[0].err); !w.Done() || !ok || *end != (EndedError{"s2", true}) {
-		t.Errorf("the relay has it: %v; site 0 ends with %v", w.Done(), s.sites[0].err)
+	err := fmt.Sprint(s.sites[0].err)
+	if !strings.Contains(err, "site s2 has withdrawn; site s3 has withdrawn") || !strings.Contains(err, "--without s2,s3'") {
+		t.Errorf("site 0 ends with %v", err)
+	}
+}
+
+// Stored withdrawals must stay valid.
+func TestAWithdrawalKeepsItsBytes(t *testing.T) {
+	poll := memberOf(t, rosterOf(3), secretOf(0)).Withdrawal().Poll
+	if got := fmt.Sprintf("%x", sha256.Sum256(poll)); got != "397e1a534177d72a4c0db4b9d3881375309cf3ab2a729d29bcd31e156f84c6a0" {
+		t.Errorf("a withdrawal has the hash %s", got)
+	}
+}
+
+func TestSitesGoOnOnceAllHaveLeftOutTheSame(t *testing.T) {
+	s := simulate(t, 4, 5, 2)
+	s.withdraw(0)
+	s.sites[3].away = true
+	s.sites[1].without = only(0) | only(3)
+	s.sites[2].without = only(0)
+	s.run(2)
+	if err := fmt.Sprint(s.sites[2].err); !strings.Contains(err, "site s1 goes on without site s3") || s.sites[1].step != 0 {
+		t.Fatalf("site 2 ends with %v, and site 1 has %d totals", err, s.sites[1].step)
+	}
+	s.sites[2].without |= only(3)
+	s.sites[2].err = nil
+	s.kill(2)
+	s.sites[3].away = false
+	s.run(3)
+	if s.sites[1].step != 2 || s.sites[2].step != 2 {
+		t.Errorf("the remaining sites have %d and %d totals", s.sites[1].step, s.sites[2].step)
+	}
+	if err := fmt.Sprint(s.sites[3].err); !strings.Contains(err, "site s1 has gone on without this site") {
+		t.Errorf("the site that was left out ends with %v", err)
+	}
+}
+
+// A known vector under the masks of a share would give these away.
+func TestARelayGetsNoVectorForARoundOfShares(t *testing.T) {
+	s := simulate(t, 2, 5, 3)
+	s.reach(3)
+	x, last := s.sites[0].x, Round{Position: Position{Step: 3}}
+	if x.vectorOf(last) != nil {
+		t.Error("a site masks something for an earlier round of shares")
+	}
+	if last.Stage = stageHandOver; x.vectorOf(last) == nil {
+		t.Error("a site does not hand its last total over")
 	}
 }
 
@@ -225,26 +289,54 @@ func TestALostVectorIsMissedOnlyIfTheRelayLacksIt(t *testing.T) {
 	}
 }
 
-// Also a relay that has restarted can tell, by where the other site waits.
+// Site 0 has sent its third share, which no other site has seen, and comes back with an earlier ledger.
 func TestARolledBackSiteIsTold(t *testing.T) {
-	for last, want := range map[uint32]error{2: ErrRolledBack, 3: nil} {
+	type known struct {
+		totals    uint32
+		sent      bool
+		restarted bool
+	}
+	for ledger, rolledBack := range map[known]bool{
+		{2, true, false}: false, {2, false, false}: true, {1, true, false}: true,
+		{2, true, true}: false, {1, false, true}: true, {0, true, true}: true,
+	} {
 		s := simulate(t, 2, 5, 9)
 		s.alter = func(m Message) []Message {
-			if s.sites[0].step == 3 && m.Subject == s.sites[0].link.up() {
+			if s.sites[1].step == 2 && m.Subject == s.sites[1].link.up() {
 				return nil
 			}
 			return []Message{m}
 		}
 		s.run(2)
-		s.relay, s.alter, s.sites[0].x, s.sites[0].away = new(Relay), nil, nil, true
-		s.run(2)
-		x := s.sites[0].link.newExchange(Request{Round: Round{Position: Position{0, last}}})
-		x.asksOnly = true
-		for _, answer := range s.relay.Receive(x.Tick(nil)[0]) {
-			x.Receive(answer)
+		s.alter = nil
+		s.kill(0)
+		s.sites[0].away = true
+		if ledger.restarted {
+			s.relay = new(Relay)
 		}
-		if !x.Done() || x.err != want {
-			t.Errorf("a ledger that knows %d of 3 steps: %v", last, x.err)
+		x := s.sites[0].link.newExchange(Request{
+			Standing: Standing{Totals: ledger.totals, Sent: ledger.sent}, Waiting: func(string) {},
+		})
+		x.asksOnly = true
+		ask := func() {
+			for out := x.Tick(nil); len(out) > 0; out = out[1:] {
+				for _, answer := range s.relay.Receive(out[0]) {
+					out = append(out, x.Receive(answer)...)
+				}
+			}
+		}
+		if ask(); ledger.restarted && x.Done() {
+			t.Errorf("%+v: it does not wait for the other site", ledger)
+		}
+		if ledger.restarted {
+			s.run(patience + 2)
+			ask()
+		}
+		if !x.Done() || errors.As(x.err, new(*RolledBackError)) != rolledBack {
+			t.Errorf("%+v: done %v, with %v", ledger, x.Done(), x.err)
+		}
+		if told := fmt.Sprint(s.sites[1].told); ledger.restarted && strings.Contains(told, "s0 was rolled back") != rolledBack {
+			t.Errorf("%+v: the other site says %s", ledger, told)
 		}
 	}
 }

@@ -9,11 +9,16 @@ type Joint struct {
 	Secret func() ([32]byte, error)
 	// Connect returns the way to the other sites, or refuses a secret that is not the roster's.
 	Connect func(secret [32]byte) (Adder, error)
+	// Without are the sites that this site's owner has approved to leave out.
+	Without Set
 }
 
 // An Adder adds this site's vectors to those of the others. It is a Link, or a faulty one that an audit must catch.
 type Adder interface {
 	Mask(Round, []int32) []int32
+	Bind(Round, []int32) []int32
+	Meet(context.Context, Request) error
+	Attempt(context.Context, Request) ([32]byte, error)
 	Add(context.Context, Request) ([]int32, error)
-	CheckSent(ctx context.Context, last Position, waiting func(why string)) error
+	Fetch(ctx context.Context, q Request, from int) ([]int32, error)
 }

@@ -133,6 +133,11 @@ func signed(session string, site int, body []byte) []byte {
 	return fmt.Appendf(nil, "dploda sites %s %d %x", session, site, sum)
 }
 
+// verify checks that a site of the roster has signed a body.
+func verify(session string, keys [][32]byte, site int, body, signature []byte) bool {
+	return site < len(keys) && ed25519.Verify(keys[site][:], signed(session, site, body), signature)
+}
+
 func (m *Member) sign(body []byte) []byte {
 	return ed25519.Sign(m.signing, signed(m.session, m.self, body))
 }

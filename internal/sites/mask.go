@@ -11,24 +11,6 @@ import (
 	"slices"
 )
 
-// A Position orders the rounds of a run. Step 0 of a phase is a barrier, whose vectors are empty;
-// step t+1 is the ledger's step t.
-type Position struct {
-	Phase uint8
-	Step  uint32
-}
-
-// Compare is like cmp.Compare.
-func (p Position) Compare(q Position) int {
-	return cmp.Or(cmp.Compare(p.Phase, q.Phase), cmp.Compare(p.Step, q.Step))
-}
-
-// A Round is one addition. Masks cancel only among sites that are in the same State.
-type Round struct {
-	Position
-	State [32]byte
-}
-
 // The MAC is a count sketch under a secret hash: in each row, every coordinate is added to one
 // bucket. Another vector has the same row with probability at most 1/macBuckets.
 const (
@@ -43,17 +25,35 @@ func (m *Member) Mask(r Round, vector []int32) []int32 {
 	for other := range m.pairs {
 		m.AddPairMask(masked, r, other)
 	}
-	if m.self == 0 { // hides total and MAC from the relay
+	if m.self == r.senders(len(m.pairs)).first() { // hides total and MAC from the relay
 		addStream(masked, 1, keystream(m.group, "pad", r, 4*len(masked)))
 	}
 	return masked
 }
 
-// AddPairMask adds this site's half of the mask that it shares with another one. Added to that
+// Bind adds the masks of r.Attempt to a share that was masked and stored before its attempt was known.
+func (m *Member) Bind(r Round, masked []int32) []int32 {
+	bound := slices.Clone(masked)
+	for other := range m.pairs {
+		m.addPairStream(bound, attemptPurpose(r), r, other)
+	}
+	return bound
+}
+
+// AddPairMask adds this site's half of the masks that it shares with another one. Added to that
 // site's masked vector, it removes the other half: the audit does so.
 func (m *Member) AddPairMask(masked []int32, r Round, other int) {
-	if other != m.self {
-		addStream(masked, int32(cmp.Compare(other, m.self)), keystream(m.pairs[other], "mask", r, 4*len(masked)))
+	m.addPairStream(masked, "mask", r, other)
+	if r.Attempt != [32]byte{} {
+		m.addPairStream(masked, attemptPurpose(r), r, other)
+	}
+}
+
+func attemptPurpose(r Round) string { return fmt.Sprintf("attempt %x", r.Attempt) }
+
+func (m *Member) addPairStream(masked []int32, purpose string, r Round, other int) {
+	if other != m.self && r.senders(len(m.pairs)).has(other) {
+		addStream(masked, int32(cmp.Compare(other, m.self)), keystream(m.pairs[other], purpose, r, 4*len(masked)))
 	}
 }
 
@@ -86,7 +86,11 @@ func (m *Member) mac(r Round, vector []int32) []int32 {
 
 // keystream is AES-256 in counter mode, under a key of its own for each purpose and round.
 func keystream(secret [32]byte, purpose string, r Round, size int) []byte {
-	key := derive(secret[:], fmt.Sprintf("%s %d %d %x %d", purpose, r.Phase, r.Step, r.State, size))
+	info := fmt.Sprintf("%s %d %d %x %d", purpose, r.Phase, r.Step, r.State, size)
+	if r.Without != 0 || r.Stage != stageShares {
+		info += fmt.Sprintf(" %x %d %d", r.Without, r.Stage, r.From)
+	}
+	key := derive(secret[:], info)
 	block, _ := aes.NewCipher(key[:]) // the key has 32 bytes
 	stream := make([]byte, size)
 	cipher.NewCTR(block, make([]byte, aes.BlockSize)).XORKeyStream(stream, stream)

@@ -42,7 +42,11 @@ func TestOnlyTheSumOfAllHonestSitesShows(t *testing.T) {
 		t.Error("the masks of the honest sites do not cancel")
 	}
 	views := map[string][]int32{"one site": stripped(1, r), "two of three": add(stripped(1, r), stripped(2, r))}
-	for name, other := range map[string]Round{"step": {Position: Position{1, 3}}, "phase": {Position: Position{2, 2}}, "state": {r.Position, [32]byte{1}}} {
+	for name, other := range map[string]Round{
+		"step": {Position: Position{1, 3}}, "phase": {Position: Position{2, 2}}, "state": {Position: r.Position, State: [32]byte{1}},
+		"attempt": {Position: r.Position, Attempt: [32]byte{1}}, "stage": {Position: r.Position, Stage: stageTickets},
+		"roster": {Position: r.Position, Without: only(2)},
+	} {
 		views["a site in another "+name] = add(stripped(1, r), stripped(2, r), stripped(3, other))
 		views["the difference to another "+name] = add(stripped(1, r), negative(stripped(1, other)))
 	}
@@ -53,6 +57,27 @@ func TestOnlyTheSumOfAllHonestSitesShows(t *testing.T) {
 		if !uniform(view) {
 			t.Errorf("%s is not uniform", name)
 		}
+	}
+}
+
+// Site 1 was rolled back, and sends a second share of a step. Site 0 colludes with the relay, and site 2 has sent once.
+func TestASecondShareIsInNoTotal(t *testing.T) {
+	roster, zeros := rosterOf(3), make([]int32, 2000)
+	stripped := func(site int, attempt byte) []int32 {
+		m := memberOf(t, roster, secretOf(site))
+		r := Round{Position: Position{1, 2}}
+		stored := m.Mask(r, zeros)
+		r.Attempt[0] = attempt
+		sent := m.Bind(r, stored)
+		memberOf(t, roster, secretOf(0)).AddPairMask(sent, r, site)
+		return sent
+	}
+	first, second, other := stripped(1, 1), stripped(1, 2), stripped(2, 1)
+	if !slices.Equal(add(first, other)[:len(zeros)], zeros) {
+		t.Error("the masks of one attempt do not cancel")
+	}
+	if !uniform(add(second, other)) || !uniform(add(first, negative(second))) {
+		t.Error("the second share shows")
 	}
 }
 
@@ -67,7 +92,7 @@ func TestTheRelayCannotReadATotal(t *testing.T) {
 
 // Sites of different releases and processors must derive the same masks.
 func TestMasksKeepTheirBits(t *testing.T) {
-	masked := memberOf(t, rosterOf(3), secretOf(0)).Mask(Round{Position{1, 2}, [32]byte{3}}, []int32{1, -2, 3})
+	masked := memberOf(t, rosterOf(3), secretOf(0)).Mask(Round{Position: Position{1, 2}, State: [32]byte{3}}, []int32{1, -2, 3})
 	if got := fmt.Sprintf("%x", sha256.Sum256(appendWords(nil, masked))); got != "fbfb645f983a6941cff7ef514cf11ff695e2f4571764c62879699aa9b5fbef5e" {
 		t.Errorf("the masks have the hash %s: raise Version", got)
 	}

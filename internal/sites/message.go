@@ -21,13 +21,17 @@ const (
 	maxNotices = 65
 )
 
-// A message is Version, a kind, a header of fixed size and what that announces. Those of sites
+// messageVersion is the first byte of a message.
+const messageVersion = 2
+
+// A message is its version, a kind, a header of fixed size and what that announces. Those of sites
 // end with a signature.
 const (
 	kindChunk byte = 1 + iota
 	kindPoll
 	kindStatus
 	kindNotice
+	kindStanding
 )
 
 // A chunk is a piece of a site's masked vector, or of their total.
@@ -56,29 +60,31 @@ type poll struct {
 }
 
 type pollHeader struct {
-	Seq     uint64
-	Run     [16]byte
-	Waiting bool // for the total of Round; else the site only asks what the relay knows of it
-	Round   Round
-	Fetch   bool // the total's chunks, From on
-	From    uint16
+	Seq      uint64
+	Run      [16]byte
+	Standing signedStanding
+	Waiting  bool // for the total of Round; else the site only asks how the others stand
+	Round    Round
+	Fetch    bool // the total's chunks, From on
+	From     uint16
 }
 
 // A status answers a poll. It follows all that the relay has sent before, and counts all that came before the poll.
 type status struct {
 	statusHeader
-	notices []notice // of the sites that are Missing
+	notices   []notice         // withdrawals, and the ends of the phase by sites that are Missing
+	standings []signedStanding // the highest of each site, where it may matter
 }
 
 type statusHeader struct {
 	Seq     uint64
 	Refusal refusal
-	Sent    Position // the site's last step of which the relay has evidence
-	Ready   uint16   // chunks of the total
-	Missing uint64   // the sites whose vectors are not whole
-	Differ  uint64   // those that are at the same position in another state
-	Need    Position // the earliest at which some site waits for this one
-	Have    uint16   // chunks of this site's vector there
+	Ready   uint16 // chunks of the total
+	Missing Set    // the sites whose vectors are not whole
+	Differ  Set    // those that are at the same step in another state or attempt
+	Behind  Set    // those whose latest standing shows a rollback
+	Need    Round  // the site's own, or else the earliest in which another waits for it
+	Have    uint16 // chunks of its vector there
 }
 
 type refusal uint8
@@ -101,16 +107,16 @@ type notice struct {
 var everywhere = Position{math.MaxUint8, math.MaxUint32}
 
 func (m *Member) notice(at Position) notice {
-	return notice{uint8(m.self), at, [ed25519.SignatureSize]byte(m.sign(header(kindNotice, at)))}
+	return notice{uint8(m.self), at, [ed25519.SignatureSize]byte(m.sign(noticeBody(at)))}
 }
+
+func noticeBody(at Position) []byte { return appendFixed([]byte{withdrawalVersion, kindNotice}, at) }
 
 func (n notice) valid(session string, keys [][32]byte) bool {
-	return int(n.Site) < len(keys) && ed25519.Verify(keys[n.Site][:], signed(session, int(n.Site), header(kindNotice, n.At)), n.Signature[:])
+	return verify(session, keys, int(n.Site), noticeBody(n.At), n.Signature[:])
 }
 
-func (n notice) ends(p Position) bool { return n.At == everywhere || n.At == p }
-
-func header(kind byte, h any) []byte { return appendFixed([]byte{Version, kind}, h) }
+func header(kind byte, h any) []byte { return appendFixed([]byte{messageVersion, kind}, h) }
 
 func appendFixed(b []byte, v any) []byte {
 	b, err := binary.Append(b, binary.LittleEndian, v)
@@ -126,8 +132,12 @@ func appendList[T any](b []byte, list []T) []byte {
 	return appendFixed(append(b, byte(len(list))), list)
 }
 
-func (c chunk) encode() []byte  { return appendWords(header(kindChunk, c.chunkHeader), c.words) }
-func (s status) encode() []byte { return appendList(header(kindStatus, s.statusHeader), s.notices) }
+func (c chunk) encode() []byte { return appendWords(header(kindChunk, c.chunkHeader), c.words) }
+
+func (s status) encode() []byte {
+	return appendList(appendList(header(kindStatus, s.statusHeader), s.notices), s.standings)
+}
+
 func (p poll) encode() []byte {
 	return appendList(appendList(header(kindPoll, p.pollHeader), p.keys), p.notices)
 }
@@ -142,7 +152,10 @@ func decode(b []byte) (message any, _ error) {
 	if len(b) < 2 {
 		return nil, errMalformed
 	}
-	if b[0] != Version {
+	if p, ok := decodeWithdrawal(b); ok {
+		return p, nil
+	}
+	if b[0] != messageVersion {
 		return nil, errVersion
 	}
 	d := decoder{b: b[2:]}
@@ -165,6 +178,7 @@ func decode(b []byte) (message any, _ error) {
 		var s status
 		d.read(&s.statusHeader)
 		s.notices = readList[notice](&d, maxSites)
+		s.standings = readList[signedStanding](&d, maxSites)
 		message = s
 	}
 	if message == nil || d.failed || len(d.b) > 0 {

@@ -12,7 +12,7 @@ const (
 	// relayWords bounds all running totals: 256 MiB.
 	relayWords  = 64 << 20
 	maxSessions = 256
-	// maxTallies of a session. Sites are at most one round apart.
+	// maxTallies of a session, for each roster into which its sites can split. Those of one are at most a step apart.
 	maxTallies = 3
 	// maxShortPhases bounds the notices that a session keeps, on average over its sites.
 	maxShortPhases = 8
@@ -31,8 +31,9 @@ type Relay struct {
 type session struct {
 	id      string
 	keys    [][32]byte
-	waits   []*Round   // by site: the latest at which it has waited; nil if none is known
-	sent    []Position // by site: the latest step of which it has sent a chunk
+	waits   []*Round          // by site: the latest at which it has waited; nil if none is known
+	latest  []*signedStanding // by site, as they came; nil if none has
+	highest []*signedStanding // likewise
 	notices []notice
 	tallies []*tally
 	heard   int // the tick of its last message
@@ -40,9 +41,10 @@ type session struct {
 
 // A tally is the running total of a round.
 type tally struct {
-	round Round
-	total []int32
-	have  []int // by site: the chunks that were added, which come in order
+	round   Round
+	total   []int32
+	senders Set
+	have    []int // by site: the chunks that were added, which come in order
 }
 
 // Tick implements Machine.
@@ -78,9 +80,9 @@ func (r *Relay) Receive(m Message) []Message {
 	case s == nil && sessionID(p.Run, p.keys) != id:
 		return refuse(unknownSession, p.Seq)
 	case s == nil:
-		s = &session{id: id, keys: p.keys, waits: make([]*Round, len(p.keys)), sent: make([]Position, len(p.keys))}
+		s = newSession(id, p.keys)
 	}
-	if site >= len(s.keys) || !ed25519.Verify(s.keys[site][:], signed(id, site, body), signature) {
+	if !verify(id, s.keys, site, body, signature) {
 		return nil
 	}
 	if !r.admit(s) {
@@ -93,13 +95,20 @@ func (r *Relay) Receive(m Message) []Message {
 	if !ok {
 		return refuse(malformed, 0)
 	}
-	if s.advance(site, c.Round); c.Round.Step > 0 && c.Round.Compare(s.sent[site]) > 0 {
-		s.sent[site] = c.Round.Position
+	if c.Round.Stage != stageHandOver { // whose sender is beyond it
+		s.advance(site, c.Round)
 	}
-	if s.tally(c.Round) == nil && c.Index == 0 && !s.passed(c.Round.Position) && !r.begin(s, c.chunkHeader) {
+	if s.tally(c.Round) == nil && c.Index == 0 && !s.passed(c.Round) && !r.begin(s, c.chunkHeader) {
 		return refuse(full, 0)
 	}
 	return s.add(site, c)
+}
+
+func newSession(id string, keys [][32]byte) *session {
+	k := len(keys)
+	return &session{
+		id: id, keys: keys, waits: make([]*Round, k), latest: make([]*signedStanding, k), highest: make([]*signedStanding, k),
+	}
 }
 
 // admit counts a session as active, if there is room for it.
@@ -119,7 +128,7 @@ func (r *Relay) admit(s *session) bool {
 
 // begin makes the tally of a round, if there is room for it.
 func (r *Relay) begin(s *session, c chunkHeader) bool {
-	if len(s.tallies) == maxTallies {
+	if len(s.tallies) >= maxTallies*max(1, len(s.keys)/2) {
 		s.tallies = slices.Delete(s.tallies, 0, 1)
 	}
 	for r.words()+int(c.Size) > relayWords {
@@ -127,7 +136,7 @@ func (r *Relay) begin(s *session, c chunkHeader) bool {
 			return false
 		}
 	}
-	s.tallies = append(s.tallies, &tally{c.Round, make([]int32, c.Size), make([]int, len(s.keys))})
+	s.tallies = append(s.tallies, &tally{c.Round, make([]int32, c.Size), c.Round.senders(len(s.keys)), make([]int, len(s.keys))})
 	return true
 }
 
@@ -156,15 +165,20 @@ func (r *Relay) evict() bool {
 
 // advance notes where a site waits. A replayed message does not set it back.
 func (s *session) advance(site int, r Round) {
-	if before := s.waits[site]; before == nil || r.Compare(before.Position) >= 0 {
+	if before := s.waits[site]; before == nil || r.compare(*before) >= 0 {
 		s.waits[site] = &r
 	}
-	s.tallies = slices.DeleteFunc(s.tallies, func(t *tally) bool { return s.passed(t.round.Position) })
+	s.tallies = slices.DeleteFunc(s.tallies, func(t *tally) bool { return s.passed(t.round) })
 }
 
-// passed reports that all sites are beyond a position.
-func (s *session) passed(p Position) bool {
-	return !slices.ContainsFunc(s.waits, func(r *Round) bool { return r == nil || r.Compare(p) <= 0 })
+// passed reports that all sites of a round's roster are beyond it.
+func (s *session) passed(r Round) bool {
+	for site, at := range s.waits {
+		if !r.Without.has(site) && (at == nil || at.compare(r) <= 0) {
+			return false
+		}
+	}
+	return true
 }
 
 func (s *session) tally(r Round) *tally {
@@ -177,7 +191,7 @@ func (s *session) tally(r Round) *tally {
 // add returns the chunk of the total that c completes, for each site that waits for it.
 func (s *session) add(site int, c chunk) (out []Message) {
 	t, index := s.tally(c.Round), int(c.Index)
-	if t == nil || len(t.total) != int(c.Size) || t.have[site] != index {
+	if t == nil || !t.senders.has(site) || len(t.total) != int(c.Size) || t.have[site] != index {
 		return nil
 	}
 	sum := chunkOf(t.round, t.total, index)
@@ -189,7 +203,7 @@ func (s *session) add(site int, c chunk) (out []Message) {
 	}
 	data := sum.encode()
 	for to, r := range s.waits {
-		if *r == t.round {
+		if r != nil && *r == t.round {
 			out = append(out, Message{down(s.id, to), data})
 		}
 	}
@@ -198,10 +212,16 @@ func (s *session) add(site int, c chunk) (out []Message) {
 
 // ready is how many chunks of the total are complete.
 func (t *tally) ready() int {
-	if t == nil {
+	if t == nil || t.senders == 0 {
 		return 0
 	}
-	return slices.Min(t.have)
+	least := chunks(len(t.total))
+	for site, have := range t.have {
+		if t.senders.has(site) {
+			least = min(least, have)
+		}
+	}
+	return least
 }
 
 // of returns how many chunks a site has added, and whether these are all.
@@ -210,67 +230,4 @@ func (t *tally) of(site int) (have int, whole bool) {
 		return 0, false
 	}
 	return t.have[site], t.have[site] == chunks(len(t.total))
-}
-
-func (s *session) answer(site int, p poll) (out []Message) {
-	for _, n := range p.notices {
-		s.keep(site, n)
-	}
-	answer := status{statusHeader: statusHeader{Seq: p.Seq, Sent: s.lastSent(site)}}
-	if p.Waiting {
-		s.advance(site, p.Round)
-		s.describe(&answer, site, p.Round)
-	}
-	for i := int(p.From); p.Fetch && i < min(int(answer.Ready), int(p.From)+window); i++ {
-		out = append(out, Message{down(s.id, site), chunkOf(p.Round, s.tally(p.Round).total, i).encode()})
-	}
-	return append(out, Message{down(s.id, site), answer.encode()})
-}
-
-// keep holds one notice for each site and phase.
-func (s *session) keep(site int, n notice) {
-	known := slices.ContainsFunc(s.notices, func(o notice) bool { return o.Site == n.Site && o.At.Phase == n.At.Phase })
-	if !known && len(s.notices) < maxSites*maxShortPhases && int(n.Site) == site && n.valid(s.id, s.keys) {
-		s.notices = append(s.notices, n)
-	}
-}
-
-// lastSent also counts the steps that other sites have taken, which they could not without this one.
-func (s *session) lastSent(site int) Position {
-	last := s.sent[site]
-	for _, r := range s.waits {
-		if r != nil && r.Step > 1 && r.Compare(last) > 0 {
-			last = Position{r.Phase, r.Step - 1}
-		}
-	}
-	return last
-}
-
-// describe fills in how a round stands.
-func (s *session) describe(answer *status, site int, r Round) {
-	t, need := s.tally(r), r
-	answer.Ready = uint16(t.ready())
-	for other, at := range s.waits {
-		if _, whole := t.of(other); !whole {
-			answer.Missing |= 1 << other
-			if i := slices.IndexFunc(s.notices, func(n notice) bool { return int(n.Site) == other && n.ends(r.Position) }); i >= 0 {
-				answer.notices = append(answer.notices, s.notices[i])
-			}
-		}
-		if at == nil {
-			continue
-		}
-		if at.Position == r.Position && at.State != r.State {
-			answer.Differ |= 1 << other
-		}
-		if _, whole := s.tally(*at).of(site); !whole && at.Compare(need.Position) < 0 && !s.withdrawn(other) {
-			need = *at
-		}
-	}
-	have, _ := s.tally(need).of(site)
-	answer.Need, answer.Have = need.Position, uint16(have)
-}
-
-func (s *session) withdrawn(site int) bool {
-	return slices.ContainsFunc(s.notices, func(n notice) bool { return int(n.Site) == site && n.At == everywhere })
 }

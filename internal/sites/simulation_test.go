@@ -1,6 +1,7 @@
 package sites
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -60,13 +61,15 @@ type simulation struct {
 }
 
 type simulated struct {
-	link  Link
-	state [32]byte
-	step  int       // totals that it has
-	x     *exchange // nil while it is away or computes
-	away  bool
-	told  []string
-	err   error
+	link    Link
+	state   [32]byte
+	without Set
+	total   []int32   // the last
+	step    int       // totals that it has
+	x       *exchange // nil while it is away or computes
+	away    bool
+	told    []string
+	err     error
 }
 
 func simulate(t testing.TB, k, dim, steps int) *simulation {
@@ -79,7 +82,7 @@ func simulate(t testing.TB, k, dim, steps int) *simulation {
 }
 
 func (s *simulation) masked(site int, at Position) (Round, []int32) {
-	r := Round{at, s.sites[site].state}
+	r := Round{Position: at, Without: s.sites[site].without, State: s.sites[site].state}
 	return r, s.sites[site].link.Mask(r, vectorOf(site, int(at.Step), s.dim))
 }
 
@@ -112,16 +115,23 @@ func (s *simulation) begin(i int) {
 		return
 	}
 	// After its last step a site stays at a barrier, as a coordinator does.
-	q := Request{Round: Round{Position{Phase: 1}, site.state}, Waiting: func(why string) { site.told = append(site.told, why) }}
-	if q.Masked = site.link.Mask(q.Round, nil); site.step < s.steps {
-		q.Round, q.Masked = s.masked(i, Position{Step: uint32(site.step + 1)})
-		q.Dim = s.dim
+	q := Request{
+		Round:    Round{Position: Position{Phase: 1}, Without: site.without, State: site.state},
+		Standing: Standing{At: Position{Step: uint32(site.step + 1)}, Without: site.without, Totals: uint32(site.step)},
+		Waiting:  func(why string) { site.told = append(site.told, why) },
 	}
-	q.Earlier = func(at Position) (Round, []int32) {
+	if q.Masked = site.link.Mask(q.Round, nil); site.step < s.steps {
+		q.Round, q.Masked = s.masked(i, q.Standing.At)
+		q.Dim = s.dim
+		q.Standing.Sent = true
+		q.Standing.SentWithout = site.without
+	}
+	q.Standing.TotalWithout = site.without
+	q.Earlier = func(at Position) ([32]byte, []int32) {
 		if at != (Position{Step: uint32(site.step)}) {
-			return Round{}, nil
+			return site.state, nil
 		}
-		return s.masked(i, at)
+		return site.state, site.total
 	}
 	site.x = site.link.newExchange(q)
 	s.queue = append(s.queue, site.x.Tick(nil)...)
@@ -136,17 +146,24 @@ func (s *simulation) deliver(m Message) {
 			continue
 		}
 		s.queue = append(s.queue, site.x.Receive(m)...)
+		if ahead, ok := errors.AsType[*AheadError](site.x.err); ok {
+			site.x = site.link.newExchange(site.x.handOver(ahead.Site))
+			s.queue = append(s.queue, site.x.Tick(nil)...)
+		}
 		if site.err = site.x.err; !site.x.Done() || site.err != nil || site.step == s.steps {
 			continue
 		}
 		site.step++
 		var all [][]int32
 		for j := range s.sites {
-			all = append(all, vectorOf(j, site.step, s.dim))
+			if !site.without.has(j) {
+				all = append(all, vectorOf(j, site.step, s.dim))
+			}
 		}
 		if !slices.Equal(site.x.sum, add(all...)) {
 			s.t.Fatalf("site %d has taken a false total of step %d", i, site.step)
 		}
+		site.total = site.x.sum
 		site.x = nil
 		s.begin(i)
 	}

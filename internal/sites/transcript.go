@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// A Transcript is what a curious relay keeps of one run: the masked vectors, by position and site.
+// A Transcript is what a curious relay keeps of one run: the masked shares, by position and site.
 // It is for the audit, and checks no signature.
 type Transcript map[Position]map[int]*Sent
 
@@ -21,7 +21,7 @@ func (t Transcript) Record(m Message) {
 	site, err := strconv.Atoi(m.Subject[strings.LastIndexByte(m.Subject, '.')+1:])
 	message, _ := decode(m.Data[:max(0, len(m.Data)-ed25519.SignatureSize)])
 	c, ok := message.(chunk)
-	if err != nil || !ok {
+	if err != nil || !ok || c.Round.public() {
 		return
 	}
 	if t[c.Round.Position] == nil {

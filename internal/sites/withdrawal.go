@@ -12,14 +12,38 @@ type Withdrawal struct {
 	Poll     []byte
 }
 
-// Withdrawal signs one.
-func (m *Member) Withdrawal() Withdrawal {
-	p := poll{pollHeader: pollHeader{Seq: withdrawalSeq, Run: m.roster.Run}, keys: m.roster.signingKeys(), notices: []notice{m.notice(everywhere)}}
-	return Withdrawal{m.up(), m.down(), m.message(p.encode()).Data}
+// Withdrawals are stored, so their format is fixed: a poll of this version, with a Seq that no other poll has.
+const (
+	withdrawalVersion = 1
+	withdrawalSeq     = 1<<64 - 1
+)
+
+type withdrawalHeader struct {
+	Version, Kind byte
+	Seq           uint64
+	Run           [16]byte
+	_             [41]byte
 }
 
-// withdrawalSeq is that of no other poll.
-const withdrawalSeq = 1<<64 - 1
+// Withdrawal signs one.
+func (m *Member) Withdrawal() Withdrawal {
+	h := withdrawalHeader{Version: withdrawalVersion, Kind: kindPoll, Seq: withdrawalSeq, Run: m.roster.Run}
+	body := appendList(appendList(appendFixed(nil, h), m.roster.signingKeys()), []notice{m.notice(everywhere)})
+	return Withdrawal{m.up(), m.down(), m.message(body).Data}
+}
+
+// decodeWithdrawal returns the poll that b stands for, if b is the body of a Withdrawal.
+func decodeWithdrawal(b []byte) (p poll, ok bool) {
+	var h withdrawalHeader
+	d := decoder{b: b}
+	if d.read(&h); h.Version != withdrawalVersion || h.Kind != kindPoll || h.Seq != withdrawalSeq {
+		return p, false
+	}
+	p.pollHeader = pollHeader{Seq: h.Seq, Run: h.Run}
+	p.keys = readList[[32]byte](&d, maxSites)
+	p.notices = readList[notice](&d, 1)
+	return p, !d.failed && len(d.b) == 0
+}
 
 // Send returns once the relay has the withdrawal, or else says why it has not when ctx ends.
 func (w Withdrawal) Send(ctx context.Context, t Transport) error {

@@ -24,6 +24,10 @@ type Sites struct {
 	// EpsilonOneFewer holds if one of the trusted sites is not, and EpsilonOwnShare if no other site is.
 	EpsilonOneFewer float64 `json:"epsilon_one_trusted_fewer"`
 	EpsilonOwnShare float64 `json:"epsilon_own_share"`
+	// LeftOut are the sites without which the run went on, and Steps say who took part when. Both are empty
+	// if all sites took part in all steps.
+	LeftOut []string    `json:"left_out,omitempty"`
+	Steps   []SiteSteps `json:"steps,omitempty"`
 }
 
 // Code is the form in which people compare an agreement's hash: 160 bits, since whoever forges a
@@ -38,6 +42,11 @@ func Code(agreement ledger.Hash) string {
 
 // DescribeSites accounts for a joint run's mechanisms under other assumptions than its own.
 func DescribeSites(roster *ledger.Roster, mechanisms []plan.Mechanism, b ledger.Budget) (*Sites, error) {
+	return describeSitesWithout(roster, mechanisms, b, 0)
+}
+
+// describeSitesWithout is DescribeSites for a run that has left so many sites out.
+func describeSitesWithout(roster *ledger.Roster, mechanisms []plan.Mechanism, b ledger.Budget, leftOut int) (*Sites, error) {
 	h := mechanisms[0].Trusted
 	s := &Sites{Names: roster.Sites, Self: roster.Sites[roster.Self], Trusted: h, Code: Code(roster.Agreement)}
 	cases := domain.GrantedCases(mechanisms)
@@ -58,13 +67,13 @@ func DescribeSites(roster *ledger.Roster, mechanisms []plan.Mechanism, b ledger.
 		return nil, err
 	}
 	score := account.Event{SampleRate: 1, NoiseMultiplier: z * (1 - 1e-3), Steps: 1} // the search ends above the least
-	withShares := func(n int) domain.Cases {
-		return append(domain.Cases{changed(math.Sqrt(float64(n)/float64(h)), false)}, scores...)
+	withShares := func(variance float64) domain.Cases {
+		return append(domain.Cases{changed(math.Sqrt(variance), false)}, scores...)
 	}
 	for to, cases := range map[*float64]domain.Cases{
 		&s.EpsilonAtTwo:    {changed(0.5, true), append(slices.Clone(joint), score), {score, score}},
-		&s.EpsilonOneFewer: withShares(max(1, h-1)),
-		&s.EpsilonOwnShare: withShares(1),
+		&s.EpsilonOneFewer: withShares(fewestShares(h, leftOut)),
+		&s.EpsilonOwnShare: withShares(1 / float64(h)),
 	} {
 		if *to, _, err = epsilons(cases, b.Delta(), ledger.AddRemove); err != nil {
 			return nil, err
@@ -98,6 +107,9 @@ func (s *Sites) Sentences() []string {
 		all = append(all, fmt.Sprintf("It needs %d of the %d sites, this one among them, to add their share of the noise and keep it secret. %sWith this site's share alone, ε is %s.",
 			s.Trusted, len(s.Names), fewer, UpTo(2, s.EpsilonOwnShare)))
 	}
+	if len(s.LeftOut) > 0 {
+		all = append(all, s.Participation()+" The remaining sites drew larger shares of the noise, so that ε holds as before.")
+	}
 	return append(all, fmt.Sprintf("The unit is a person's records at one site. For a person who is a unit at two sites, ε is at most %s; no ledger sees that.", UpTo(2, s.EpsilonAtTwo)))
 }
 
@@ -111,9 +123,11 @@ func (s *Statement) describeSites(view ledger.View, run ledger.RunView) (err err
 	if run.Admit.Roster == nil {
 		return nil
 	}
-	if s.Sites, err = DescribeSites(run.Admit.Roster, run.Admit.Phases, run.Admit.Budget); err != nil {
+	s.Sites, err = describeSitesWithout(run.Admit.Roster, run.Admit.Phases, run.Admit.Budget, run.Without.Len())
+	if err != nil {
 		return err
 	}
+	s.Sites.describeRosters(run)
 	s.Describe("each step's sum left the site with its share of the noise and under masks, and was added to those of the other sites",
 		"covers this site's units; each other site has a ledger and a statement of its own, and saw every step's total",
 		"does not cover that the relay and the other sites saw how long each step took here, which hints at the number of units and of those sampled")
@@ -129,6 +143,7 @@ func (v *Verification) compareSites(stated, found *Sites) {
 	}
 	v.words("sites", stated.figures(), found.figures())
 	if stated != nil && found != nil {
+		v.compareRosters(stated, found)
 		v.epsilon("ε at two sites", stated.EpsilonAtTwo, found.EpsilonAtTwo)
 		v.epsilon("ε with a trusted site fewer", stated.EpsilonOneFewer, found.EpsilonOneFewer)
 		v.epsilon("ε by this site's share alone", stated.EpsilonOwnShare, found.EpsilonOwnShare)
@@ -147,7 +162,7 @@ const sitesText = `{{with .Sites}}## Several sites
 
 This is the statement of site {{.Self}}, in a joint run of {{range $i, $name := .Names}}{{if $i}}, {{end}}{{$name}}{{end}}.
 The nominal number of units is that of all. They approved the agreement with the code {{.Code}}.
-In each joint phase, a site's coordinator draws 1/{{.Trusted}} of the variance of the noise above.
+In each step of all sites, a site's coordinator draws 1/{{.Trusted}} of the variance of the noise above.
 
 {{range .Sentences}}- {{.}}
 {{end}}

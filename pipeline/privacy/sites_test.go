@@ -3,6 +3,7 @@ package privacy
 import (
 	"errors"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -106,6 +107,58 @@ func TestAJointRunAheadInTheQueueIsCounted(t *testing.T) {
 	m, _ := jointLedger(t, 3, 1, 2)
 	if err := domain.TryFinish(m, ledger.RunID{1}); err != nil || m.View().Runs[0].Phases[0].Charges != 2 {
 		t.Errorf("got %+v, %v", m.View().Runs[0].Phases, err)
+	}
+}
+
+func TestAStatementSaysWhoTookPartInWhichSteps(t *testing.T) {
+	t.Parallel()
+	m, before := jointLedger(t, 3, 1, 3)
+	run := ledger.RunID{1}
+	try := func(e ledger.Entry) ledger.PlanID {
+		if err := domain.Try(m, e); err != nil {
+			t.Fatal(err)
+		}
+		return ledger.PlanID(m.Head())
+	}
+	id := try(ledger.Plan{Run: run, Prev: m.Head(), Phase: "p", Arithmetic: "a"})
+	try(ledger.Charge{Run: run, Prev: m.Head(), Plan: id})
+	try(ledger.Send{Run: run, Prev: m.Head(), Plan: id})
+	try(ledger.Exclude{Run: run, Prev: m.Head(), Without: 0b11100})
+	try(ledger.Commit{Run: run, Prev: m.Head(), Plan: id})
+	if err := domain.TryFinish(m, run); err != nil {
+		t.Fatal(err)
+	}
+	s, err := NewStatement(m.View(), run)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "without c, d, e; a, b, c, d, e took part in step 1 of p; a, b took part in steps 2 to 3 of p."
+	if !strings.Contains(s.InShort(), want) || s.Sites.Steps[1].Trusted != 2 {
+		t.Errorf("%+v in\n%s", s.Sites.Steps, s.InShort())
+	}
+	phase := m.View().Runs[0].Admit.Phases[0]
+	half := gaussianEpsilon(math.Sqrt(3*2) * float64(phase.Delta) / float64(phase.SigmaInt))
+	if got := s.Sites.EpsilonOneFewer; got < half || before.Sites.EpsilonOneFewer >= half {
+		t.Errorf("with one of two shares ε is %v, and stated as %v", half, got)
+	}
+	folder := t.TempDir()
+	book := save(t, folder, LedgerFile, ledger.Export(m.Events()), nil)
+	for i, change := range []func(*Sites){
+		func(*Sites) {},
+		func(s *Sites) { s.LeftOut, s.Steps = nil, nil },
+		func(s *Sites) { s.Steps[1].Sites = s.Names },
+		func(s *Sites) { s.Steps[0].Last++ },
+		func(s *Sites) { s.Steps[1].ShareSigmaGrid++ },
+	} {
+		claim, sites := *s, *s.Sites
+		sites.Steps = slices.Clone(sites.Steps)
+		claim.Sites = &sites
+		change(&sites)
+		content, err := claim.JSON()
+		_, err = Verify(save(t, folder, "privacy.json", content, err), book)
+		if i == 0 && err != nil || i > 0 && !errors.Is(err, ErrNotVerified) {
+			t.Errorf("%+v: got %v", sites, err)
+		}
 	}
 }
 

@@ -161,6 +161,9 @@ func (s *Statement) UnitInWords() string {
 	}
 	if s.Sites != nil {
 		text += fmt.Sprintf(" The data lie at %d sites (%s), and for someone who is a unit at two of them ε is at most %s.", len(s.Sites.Names), strings.Join(s.Sites.Names, ", "), UpTo(2, s.Sites.EpsilonAtTwo))
+		if len(s.Sites.LeftOut) > 0 {
+			text += " " + s.Sites.Participation()
+		}
 	}
 	return text
 }

@@ -101,10 +101,15 @@ class TestSite(Case):
             self.site("south", epsilon=1).approve(code)
         self.site("south", epsilon=1).withdraw()
         self.site("north").approve(code)
-        with self.assertRaisesRegex(dploda.Error, "there is no model"):
+        with self.assertRaisesRegex(dploda.Error, "site south has withdrawn"):
             self.fit("north").result(PATIENCE)
-        self.assertIn("site south has withdrawn: phase finetune ends after 0 of 3 steps", self.stderr.getvalue())
         self.assertEqual(self.site("north").budget().epsilon_spent, 0)
+        with self.assertRaisesRegex(dploda.Error, "the other sites of this run are south"):
+            self.site("north").continue_without("west")
+        self.site("north").continue_without("south")
+        share = self.fit("north").result(PATIENCE).share
+        share.verify()
+        self.assertEqual([steps["sites"] for steps in share.statement()["sites"]["steps"]], [["north"]])
 
     def test_mistakes_get_a_sentence(self) -> None:
         with self.assertRaisesRegex(dploda.Error, "call host or join"):

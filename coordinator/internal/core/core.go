@@ -54,6 +54,7 @@ type Core struct {
 	receipt    ledger.ChargeID
 	searched   ledger.ChargeID // its noised sum was looked for and is missing
 	masked     *Masked
+	agreed     *Agreed
 	durable    *Durable
 	ended      bool // by another site
 
@@ -128,6 +129,9 @@ func (c *Core) take(e Event) []Effect {
 	case Masked:
 		c.busy = false
 		c.masked = &e
+	case Agreed:
+		c.busy = false
+		c.agreed = &e
 	case Ended:
 		c.busy = false
 		c.ended = true
@@ -372,14 +376,20 @@ func (c *Core) abandon() []Effect {
 
 // charged: the noise is paid for. It is added once, by the holder of the
 // receipt; whoever has neither receipt nor noised sum begins a new Plan. A share
-// that may have been sent is exchanged until there is a total.
+// that may have been sent is exchanged until there is a total, or a smaller roster.
 func (c *Core) charged(open *ledger.OpenPlan) []Effect {
 	switch {
 	case c.durable != nil && c.durable.Charge == open.Charge:
 		d := c.durable
 		return c.propose(ProposeCommit{Plan: open.ID, Charge: open.Charge, Blob: d.Blob, PrevState: open.Plan.State, NewState: d.NewState})
-	case open.Sent && c.stopping:
+	case (open.Sent || open.Stale) && c.stopping:
 		return c.abandon()
+	case open.Stale && c.searched == open.Charge:
+		return c.plan()
+	case open.Stale:
+		return c.await(FindNoised{*open})
+	case open.Sent && open.Attempt == ledger.Hash{} && c.agreed != nil && c.agreed.Charge == open.Charge:
+		return c.propose(ProposeBind{Plan: open.ID, Attempt: c.agreed.Attempt})
 	case open.Sent:
 		return c.await(Exchange{*open})
 	case c.masked != nil && c.masked.Charge == open.Charge:

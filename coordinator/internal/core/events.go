@@ -80,6 +80,12 @@ type Masked struct {
 	Blob   ledger.Hash
 }
 
+// Agreed answers Exchange for a Plan without its Bind: the sites have these shares.
+type Agreed struct {
+	Charge  ledger.ChargeID
+	Attempt ledger.Hash
+}
+
 // Missing answers FindNoised: no whole noised sum, or masked share, of this charge exists.
 type Missing struct{ Charge ledger.ChargeID }
 
@@ -111,6 +117,7 @@ func (Sampled) event()     {}
 func (SumArrived) event()  {}
 func (Durable) event()     {}
 func (Masked) event()      {}
+func (Agreed) event()      {}
 func (Missing) event()     {}
 func (Ended) event()       {}
 func (Benchmarked) event() {}
@@ -138,6 +145,12 @@ type ProposeSend struct {
 	Plan   ledger.PlanID
 	Charge ledger.ChargeID
 	Blob   ledger.Hash
+}
+
+// ProposeBind asks for the Bind of a Plan that has its Send.
+type ProposeBind struct {
+	Plan    ledger.PlanID
+	Attempt ledger.Hash
 }
 
 // ProposeCommit asks for the Commit of a charged Plan. Its noised sum is
@@ -181,11 +194,13 @@ type AddNoise struct {
 }
 
 // FindNoised looks for the durable noised sum of a charged Plan, and if it is
-// whole computes the new state. Answer: Durable or Missing.
+// whole computes the new state. That of a stale Plan may be at another site. Answer: Durable, Missing,
+// or Done after Stop.
 type FindNoised struct{ Plan ledger.OpenPlan }
 
 // Exchange sends the masked share of a Plan that has its Send, waits for the total of all sites,
-// computes the new state and makes the total durable. Answer: Durable, Ended, or Done after Stop.
+// computes the new state and makes the total durable. Before its Bind it only waits for their tickets.
+// Answer: Agreed, Durable, Ended, or Done after Stop.
 type Exchange struct{ Plan ledger.OpenPlan }
 
 // Release broadcasts the state after so many Commits. Its Commit is accepted.
@@ -210,6 +225,7 @@ type Finish struct{ Err error }
 func (ProposePlan) effect()     {}
 func (ProposeCharge) effect()   {}
 func (ProposeSend) effect()     {}
+func (ProposeBind) effect()     {}
 func (ProposeCommit) effect()   {}
 func (ProposeComplete) effect() {}
 func (Resync) effect()          {}

@@ -110,8 +110,25 @@ class Site(Synthesizer):
             self._spec = self._proposed()
         return super().plan(images, labels, groups, **options)
 
+    def continue_without(self, *sites: str) -> None:
+        """Approves that the run goes on without these sites; with all others, this one goes on alone.
+
+        Every remaining site does the same, and calls fit again. From then on, those sites cannot come back.
+        """
+        with self._workspace.open():
+            spec = self._proposed()
+            left_out = {*sites, *spec["sites"].get("without", [])}
+            # The program cannot edit JSON. It checks the names against this draft, which counts only once it has.
+            spec["sites"]["without"] = [site["name"] for site in spec["sites"]["roster"] if site["name"] in left_out - {self.site}]
+            config.write(draft := self._workspace.folder / "roster.yaml", spec)
+            try:
+                query("sites", "continue", draft, "--without", ",".join(sites), *self._site)
+                draft.replace(self._workspace.config)
+            finally:
+                draft.unlink(missing_ok=True)
+
     def withdraw(self) -> None:
-        """Leaves the run for good, and tells the other sites. They keep what was released until now."""
+        """Leaves the run for good, and tells the other sites. fit then gives the model that was released until now."""
         self._proposed()
         with self._workspace.open():
             query("sites", "withdraw", self._workspace.config, *self._site)

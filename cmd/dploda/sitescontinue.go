@@ -1,0 +1,136 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/storage/disk"
+)
+
+func newSitesContinue() *cobra.Command {
+	var f siteFlags
+	var without []string
+	var alone bool
+	cmd := &cobra.Command{
+		Use:   "continue CONFIG",
+		Short: "Approve that a joint run goes on without some of its sites",
+		Long: `continue writes into the config, as sites.without, which sites this one leaves out. Every remaining
+site does the same, and starts its run again. From then on, those sites cannot come back.
+
+The run goes on from what was released. Each remaining site adds a larger share of the noise, so ε
+holds as it was agreed. The step that was under way is done again, at the cost of one reserved charge.`,
+		Args: oneArg("the config of the joint run"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			spec, err := loadJoint(args[0])
+			if err != nil {
+				return err
+			}
+			roster, err := smallerRoster(spec.Sites, without, alone)
+			if err != nil {
+				return terminal.Usage(err)
+			}
+			if !slices.Equal(roster.Without, spec.Sites.Without) {
+				if err := writeWithout(args[0], roster.Without); err != nil {
+					return err
+				}
+			}
+			next := "run " + terminal.Quote(args[0]) + stateFlag(cmd)
+			if len(f.addresses) > 0 && f.state == "" {
+				next = "submit " + terminal.Quote(args[0]) + " --wait"
+			}
+			text := fmt.Sprintf("%s\nStop the run if it still waits, and start it again:\n\n  dploda %s\n", roster.text(), next)
+			return f.show(cmd, roster, text)
+		},
+	}
+	cmd.Flags().StringSliceVar(&without, "without", nil, "the `SITES` that are left out, with commas between them")
+	cmd.Flags().BoolVar(&alone, "alone", false, "leave all other sites out")
+	f.registerBoth(cmd)
+	return cmd
+}
+
+// remainingRoster is a joint run's roster without some of its sites.
+type remainingRoster struct {
+	Sites   []string `json:"sites"`
+	Without []string `json:"without"`
+	Trusted int      `json:"trusted"`
+	// UnitShare is the part of the run's declared units that the remaining sites have.
+	UnitShare float64 `json:"unit_share"`
+}
+
+// smallerRoster leaves sites out, beside those that the config does already.
+func smallerRoster(s *config.Sites, without []string, alone bool) (*remainingRoster, error) {
+	if alone == (len(without) > 0) {
+		return nil, errors.New("name the sites that are left out with --without, or leave out all with --alone")
+	}
+	var others []string
+	r := new(remainingRoster)
+	for _, site := range s.Roster {
+		if site.Name != s.Self {
+			others = append(others, site.Name)
+		}
+		if site.Name != s.Self && (alone || slices.Contains(without, site.Name) || slices.Contains(s.Without, site.Name)) {
+			r.Without = append(r.Without, site.Name)
+			continue
+		}
+		r.Sites = append(r.Sites, site.Name)
+		r.UnitShare += float64(site.Units) / float64(s.Units())
+	}
+	for _, name := range without {
+		if !slices.Contains(others, name) {
+			return nil, fmt.Errorf("--without names %q, and the other sites of this run are %s", name, strings.Join(others, ", "))
+		}
+	}
+	r.Trusted = max(1, plan.Mechanism{Sites: len(s.Roster), Trusted: s.Trusted}.Without(len(r.Without)).Trusted)
+	return r, nil
+}
+
+func (r *remainingRoster) text() string {
+	text := fmt.Sprintf("Site %s goes on alone, with %.0f %% of the run's units, and adds the whole noise.\n",
+		r.Sites[0], 100*r.UnitShare)
+	if len(r.Sites) > 1 {
+		text = fmt.Sprintf("Sites %s go on without %s, with %.0f %% of the run's units. Each must approve the same.\n"+
+			"Each then adds %s of the noise's variance.\n",
+			strings.Join(r.Sites, ", "), strings.Join(r.Without, ", "), 100*r.UnitShare, fractionOf(r.Trusted))
+	}
+	return text + "ε holds as agreed. A class that only the other sites have is learnt no further.\n"
+}
+
+func fractionOf(parts int) string {
+	if parts == 1 {
+		return "the whole"
+	}
+	return fmt.Sprintf("1/%d", parts)
+}
+
+var withoutLine = regexp.MustCompile(`(?m)^[ \t]+without:.*\n?`)
+
+// writeWithout changes one line, and keeps the owner's comments.
+func writeWithout(path string, names []string) error {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	list, err := json.Marshal(names) // a name such as 1.0 stays text
+	if err != nil {
+		return err
+	}
+	text = selfLine.ReplaceAll(withoutLine.ReplaceAll(text, nil), []byte("${1}without: "+string(list)+"\n${0}"))
+	if spec, err := config.ParseRun(path, text, nil); err != nil || !slices.Equal(spec.Sites.Without, names) {
+		return fmt.Errorf("%s has a form in which the roster cannot be written: set sites.without to %s yourself", path, list)
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	return disk.Replace(path, text, info.Mode().Perm())
+}
