@@ -13,7 +13,7 @@ const encodingMagic = "dploda mechanism 2\n"
 
 const encodingFixed = 1 + 11*8 // the flags and eleven 64-bit words
 
-// The flags. Releases up to 0.6.0 know only the first, those up to 0.7.0 two, and each refuses a ledger that has another.
+// The flags. A program refuses a ledger with a flag that it does not know.
 const (
 	flagEveryone = 1 << iota
 	flagParallel

@@ -139,10 +139,8 @@ func (q *quoter) quote(ctx context.Context, p *point, to *quoted, scored bool) (
 
 func (g *Grid) cell(p *point, of *quoted, seed int, factor float64) *Cell {
 	spec := varied(*of.spec, p.Setting, seed, factor)
-	if spec.Sample.SteerAgain { // a cell of 0.7.0 lacks these keys, and must not spend its ε again for them
-		earlier := *spec
-		earlier.Sample.RefineNoise, earlier.Sample.SteerAgain = 0, false
-		c := g.cellOf(&earlier, of)
+	if earlier := stored.EarlierCell(spec); earlier != nil { // a stored cell must not spend its ε again
+		c := g.cellOf(earlier, of)
 		if _, err := os.Stat(c.Folder); err == nil {
 			return c
 		}

@@ -143,8 +143,8 @@ type Table struct {
 	// Folder says that each row names a folder, and labels all images in it: 1 means an image's own folder, 2 the one
 	// above it, and so on.
 	Folder int `yaml:"folder,omitempty"`
-	// Version says how cells are read. 2, which init writes, has all that docs/labels.md describes. Without it they are read
-	// as by release 0.6.0.
+	// Version says how cells are read. 2, which init writes, has all that docs/labels.md describes. Without it,
+	// fewer spellings are understood.
 	Version int `yaml:"version,omitempty"`
 }
 

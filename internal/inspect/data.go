@@ -23,16 +23,9 @@ type dataFacts struct {
 // Known is what an owner says of a folder of images.
 type Known = dataset.Known
 
-// Data says what is in a folder of images to train on, whatever its
-// kind: value encodes as JSON, text has the same facts for people. It decodes
-// every image and writes no file. What it returns is for the owner of the
-// images alone, and says so.
-func Data(dir string) (value any, text string, err error) {
-	return GroupedData(dir, dataset.Known{}, dataset.Grouping{})
-}
-
-// GroupedData is Data for images of which something is known (dataset.SurveyAs). It also
-// checks which units they belong to.
+// GroupedData says what is in a folder of images to train on, given what is known of them (dataset.SurveyAs), and
+// checks which units they belong to. value encodes as JSON, and text has the same facts for people. It decodes every
+// image and writes no file. What it returns is for the owner of the images alone, and says so.
 func GroupedData(dir string, known dataset.Known, g dataset.Grouping) (value any, text string, err error) {
 	known.Grouped, known.Units = g != dataset.Grouping{}, g
 	found, err := dataset.SurveyAs(dir, known)

@@ -156,7 +156,7 @@ func TestDataListsFewPairs(t *testing.T) {
 		must(t, os.MkdirAll(class, 0o755))
 		put(t, class, fmt.Sprintf("%d.png", i), picture.Bytes())
 	}
-	value, text, err := Data(dir)
+	value, text, err := GroupedData(dir, dataset.Known{}, dataset.Grouping{})
 	must(t, err)
 	if n := len(value.(*dataFacts).Conflicts); n != 30 || strings.Count(text, "under different labels\n") != 20 || !strings.Contains(text, " and 10 pairs more, which --json lists\n") {
 		t.Errorf("%d pairs:\n%s", n, text)

@@ -195,7 +195,7 @@ func TestWorkersNumberTheImagesAlike(t *testing.T) {
 		if err := json.Unmarshal(content, &j); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := NewTasks(j, nil); (err == nil) != c.fits {
+		if _, err := NewTasks(t.Context(), j, nil); (err == nil) != c.fits {
 			t.Errorf("%s: error %v", name, err)
 		}
 	}

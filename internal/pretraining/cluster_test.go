@@ -93,7 +93,7 @@ func TestPretrainingNeedsPublicImages(t *testing.T) {
 		"name: run\ndata: {kind: folder, folder: /nowhere, class_names: [a, b], nominal_size: 40}\nbase: builtin:demo\n",
 	} {
 		job := crew.Job{Config: text, Pretrain: true, Data: "/nowhere", DataKey: make([]byte, 32)}
-		if tasks, err := NewTasks(job, nil); err == nil || tasks != nil || !strings.Contains(err.Error(), "the job's config") {
+		if tasks, err := NewTasks(t.Context(), job, nil); err == nil || tasks != nil || !strings.Contains(err.Error(), "the job's config") {
 			t.Errorf("%s: %v", text, err)
 		}
 	}

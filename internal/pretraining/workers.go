@@ -100,14 +100,9 @@ func pretrainJob(spec *config.PretrainSpec, folder string, id pretrainIdentity, 
 	return json.Marshal(j)
 }
 
-// NewTasks makes a worker process's task from a job. find, unless it is nil,
-// knows where the base lies that the training begins from.
-func NewTasks(j crew.Job, find func(base string) (string, error)) (map[string]worker.Task, error) {
-	return NewTasksContext(context.Background(), j, find)
-}
-
-// NewTasksContext is NewTasks that stops computing latents when ctx ends.
-func NewTasksContext(ctx context.Context, j crew.Job, find func(base string) (string, error)) (map[string]worker.Task, error) {
+// NewTasks makes a worker process's task from a job. find, unless it is nil, knows where the base lies that the
+// training begins from. It stops computing latents when ctx ends.
+func NewTasks(ctx context.Context, j crew.Job, find func(base string) (string, error)) (map[string]worker.Task, error) {
 	spec, err := config.ParsePretrain("the job's config", []byte(j.Config), nil)
 	if err != nil {
 		return nil, err

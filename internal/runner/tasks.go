@@ -157,7 +157,7 @@ func (w *WorkerTasks) newTasks(ctx context.Context, j crew.Job) (map[string]work
 	}
 	if j.Pretrain {
 		w.held = heldImages{}
-		return pretraining.NewTasksContext(ctx, j, w.FindBase)
+		return pretraining.NewTasks(ctx, j, w.FindBase)
 	}
 	if err := checkVersions(j); err != nil {
 		return nil, err

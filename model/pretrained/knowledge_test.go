@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/nn/encoder"
 	"github.com/dploda/dploda/internal/safetensors"
@@ -39,12 +38,8 @@ func knowing(t *testing.T) (folder string, plain, b *Base) {
 		t.Fatal(err)
 	}
 	saved := *plain
-	network, err := encoder.Load("../../internal/nn/encoder/testdata/resnet18", 16)
-	if err != nil {
-		t.Fatal(err)
-	}
 	images := noise(t, 64, 28)
-	if saved.Encoder, _, err = encoder.Fit(t.Context(), cpu.New(), 1, network, images); err != nil {
+	if saved.Encoder, err = encoder.Shipped(); err != nil {
 		t.Fatal(err)
 	}
 	if saved.Public, err = NewPublicImages(images, []int{5, 2, 60}, "drawn", "CC0"); err != nil {

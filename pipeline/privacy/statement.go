@@ -30,12 +30,12 @@ type Statement struct {
 	Delta          float64 `json:"delta"`
 	Adjacency      string  `json:"adjacency"`
 	Unit           string  `json:"unit"`
-	UnitRule       string  `json:"unit_rule,omitempty"` // how the config groups images; "" in releases up to 0.5.0
+	UnitRule       string  `json:"unit_rule,omitempty"` // how the config groups images; a stored statement may lack it
 	Accountant     string  `json:"accountant"`          // name and version
 	// The same charges by Rényi DP alone: an independent upper bound.
 	RDPEpsilonGranted float64 `json:"rdp_epsilon_granted"`
 	RDPEpsilonSpent   float64 `json:"rdp_epsilon_spent"`
-	// Membership is of the granted charges; nil in the statements of releases up to 0.4.0.
+	// Membership is of the granted charges; a stored statement may lack it.
 	Membership Membership `json:"membership_inference,omitempty"`
 
 	// Kinds are those of the devices that could take part, where these are several.
@@ -47,7 +47,7 @@ type Statement struct {
 	NominalSize int64            `json:"nominal_size"` // units, declared; never the true number
 	Mechanisms  []StatementPhase `json:"mechanisms"`
 
-	// Settings is nil in the statements of releases up to 0.3.0.
+	// Settings may be nil in a stored statement.
 	Settings *Settings `json:"settings_declared_public,omitempty"`
 
 	// Domain is the data domain that the run was charged to, with all its runs.

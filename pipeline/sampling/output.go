@@ -98,7 +98,7 @@ func (f *sampling) checkOutput(known *results.Sampled) error {
 	return cmp.Or(err, out.Check(names...))
 }
 
-// adopt records the files of a folder that has no record, as those of releases up to 0.6.0. Archives
+// adopt records the files of a folder that has no record, as a stored one may. Archives
 // count by their names. Tables and card, which people edit, are computed again.
 func (f *sampling) adopt(out *disk.Output, g *sampler.Generator) error {
 	written := *f.Sampled

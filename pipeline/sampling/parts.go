@@ -35,8 +35,8 @@ type sampling struct {
 	parts           *parts.Images
 }
 
-// partImages bounds a part, unless the threads need more. Releases up to 0.3.0 made all parts
-// of this size, and numbered them.
+// partImages bounds a part, unless the threads need more. A stored part that has only a number
+// is of this size.
 const partImages = 256
 
 // inPart is partImages, and fewer of images so large that as many would burden the memory.

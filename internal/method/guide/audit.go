@@ -16,7 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/statistics"
 )
 
-// audited has steps of every stage, two of them for the classifier. Few classes keep its sums short.
+// audited adds a guide that has steps of every stage, two of them for the classifier. Few classes keep its sums short.
 func audited(r *phase.Run, _ int) error {
 	r.Classes, r.Spec.Guide = r.Classes[:3], &config.Guide{Format: config.Format, Share: 0.1, Steps: 7}
 	return r.Add(phase.Method{New: func(r *phase.Run) (phase.Phase, error) {
@@ -27,13 +27,13 @@ func audited(r *phase.Run, _ int) error {
 	}})
 }
 
-// After is Method, which is also audited on the attributes that an earlier method counts.
+// After returns Method with a further audit, on the attributes that the labels' method counts.
 func After(labels phase.Method) phase.Method {
 	return effects.Audited(Method, labels, name, audited)
 }
 
-// membership writes each class's released means as a combination of the candidates' features, by ridge regression.
-// Without noise, only those that were summed get a weight.
+// membership scores each candidate by its weight in a ridge regression of its class's released mean on the candidates'
+// features. Without noise, only the images that were summed get a weight.
 func membership(ctx context.Context, content []byte, encoder *vit.Model, candidates dataset.Dataset, dev device.Device) ([]float64, error) {
 	const ridge = 0.01
 	r, err := decode(content)

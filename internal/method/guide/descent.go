@@ -23,8 +23,8 @@ const (
 	knownDeviations = 2
 )
 
-// gradient writes a unit's gradient of the log likelihood. The classes' shares are priors in it, so that
-// rare classes are learnt too (Menon et al. 2021, logit adjustment).
+// gradient writes a unit's gradient of the log likelihood. It adds log(share) to each class's logit, so that rare
+// classes are learnt too (Menon et al. 2021, logit adjustment).
 func (t *training) gradient(dst *clip.Vector, images []uint32, r *reader) {
 	weight := 1 / linalg.Sqrt(float32(len(images)))
 	if t.validates(r, images) {
@@ -52,7 +52,8 @@ func (t *training) gradient(dst *clip.Vector, images []uint32, r *reader) {
 	}
 }
 
-// validate adds, for each answer, how much more often it is right than a guess would be.
+// validate adds weight·([the answer is right] − share of the answered class) to the tally of each image's answer. The
+// expected tally of a guess is 0.
 func (t *training) validate(tallies []float32, images []uint32, weight float32, r *reader) {
 	for _, i := range images {
 		answer := argmax(t.Logits(r.input, r.cached(int(i))))
@@ -62,11 +63,12 @@ func (t *training) validate(tallies []float32, images []uint32, weight float32, 
 	}
 }
 
-// batch is the noised number of units in a step.
+// batch returns the noised number of units in a step.
 func (t *training) batch() float32 {
 	return max(linalg.Sum(t.counts)*float32(t.mechanism.SampleRate()), 1)
 }
 
+// descend takes a step of gradient ascent with momentum on the log likelihood.
 func (t *training) descend(gradient []float32) {
 	total, left := float32(t.mechanism.Steps-t.ends[effectStage]), float32(t.mechanism.Steps-int(t.step))
 	rate := min(maxRate*float32(t.classes)/t.batch(), logitNoise*(1-momentum)/(t.sigma()*linalg.Sqrt(total)))
@@ -74,7 +76,7 @@ func (t *training) descend(gradient []float32) {
 	linalg.AddScaled(t.Weights, rate*min(1, cooldown*left/total), t.velocity)
 }
 
-// tally decides which classes the classifier knows.
+// tally adds a step's validation sums to the tallies, and marks the classes that the classifier knows.
 func (t *training) tally(sums []float32) {
 	linalg.AddScaled(t.tallies, 1, sums)
 	steps := float32(int(t.step) + 1 - t.ends[effectStage])
@@ -86,8 +88,9 @@ func (t *training) tally(sums []float32) {
 	copy(t.known, aboveChance(t.tallies, variances))
 }
 
-// aboveChance is 1 for each significant tally. The others are then tested as one, since noise may hide in each
-// what it cannot hide in their sum. Tallies have one degree of freedom less than their number: of two, each implies the other.
+// aboveChance returns 1 for each class whose tally is significant, and 0 for the others. It then tests the sum of the
+// other tallies, which may stand out of the noise where none does alone; if so, all classes get 1. n tallies have n−1
+// degrees of freedom.
 func aboveChance(tallies, variances []float32) []float32 {
 	known, n := make([]float32, len(tallies)), float32(len(tallies))
 	var rest, restVariance float32
@@ -104,7 +107,8 @@ func aboveChance(tallies, variances []float32) []float32 {
 	return known
 }
 
-// skill is how many more answers were right than a guess's, in a whole batch of the finished descent. The first step has no weights yet.
+// skill returns how many more answers than a guess were right in an average step, scaled to a whole batch. It leaves
+// out the first step, which has no weights yet.
 func (t *training) skill() float32 {
 	return linalg.Sum(t.tallies) / float32(max(1, t.mechanism.Steps-t.ends[effectStage]-1)) / float32(t.scale)
 }

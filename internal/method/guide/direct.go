@@ -33,7 +33,7 @@ const (
 // longWarmup is stored in the file, although a classifier steers nothing. Source: the warm-up of the guide that first wrote this format.
 var longWarmup = statistics.Pass{Steps: 12, Rate: 0.09, Momentum: 0.8, Peaks: 0.02}
 
-// pooledBlocks are the encoder's features without its tokens.
+// pooledBlocks returns the block of the encoder's pooled features, or none without an encoder.
 func pooledBlocks(r *phase.Run, s settings) []block {
 	if r.Encoder == nil {
 		return nil
@@ -75,7 +75,7 @@ func (p *direct) Mechanism(noise float64) (plan.Mechanism, error) {
 	})
 }
 
-// planWithoutPilot gives the centre up to a third of each kind's steps, and all of its blocks the same weight.
+// planWithoutPilot returns trainings that spend up to a third of their steps on the centre, and weigh all blocks alike.
 func (p *guide) planWithoutPilot(m plan.Mechanism, steps []int) (trainings []*training) {
 	for i, model := range newRelease(p.settings).models {
 		part, s := m, p.selection(model, m)
@@ -88,7 +88,7 @@ func (p *guide) planWithoutPilot(m plan.Mechanism, steps []int) (trainings []*tr
 	return trainings
 }
 
-// plan keeps no unit from the descent, since validation only decides how far a classifier steers.
+// plan returns trainings that hold no unit out for validation, which only decides how far a classifier steers.
 func (p *direct) plan(m plan.Mechanism) []*training {
 	trainings := p.planWithoutPilot(m, p.divideSteps(m.Steps))
 	for _, t := range trainings {

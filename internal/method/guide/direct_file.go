@@ -28,7 +28,8 @@ type directSettings struct {
 	Encoder  *pooled.Settings  `json:"encoder,omitempty"`
 }
 
-// encodeDirect takes the format from the run, since training may end before the encoder's block is released.
+// encodeDirect returns a direct classifier's file. The format follows from hasEncoder and not from the release, since
+// training may end before the encoder's block has means.
 func encodeDirect(r *release, hasEncoder bool) ([]byte, error) {
 	stored := directSettings{r.Image, r.Thumbnail, r.Depth, r.Classes, r.Steering, true, nil}
 	if !hasEncoder {

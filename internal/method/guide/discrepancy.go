@@ -16,7 +16,9 @@ import (
 // SeesLayouts implements sampler.Judge.
 func (l Link) SeesLayouts() bool { return l.models[len(l.models)-1].Slow }
 
-// Discrepancies implements sampler.Judge, by the last slow statistics if there are any, and in the metric of steering.
+// Discrepancies implements sampler.Judge. Image i gets rᵢ·M·r̄, where rᵢ is its features less its class's released
+// mean, r̄ the mean of r over its class, and M the metric of steering. The features are the last model's if that is
+// slow, and else the textures.
 func (l Link) Discrepancies(ctx context.Context, g *sampler.Generator, thumbnails dataset.Dataset) ([]float64, error) {
 	m, shape := l.texture(), l.thumbnail()
 	if l.SeesLayouts() {

@@ -21,14 +21,17 @@ const (
 	minSeparation = 0.25
 )
 
-// trust is how far a classifier of noised gradients takes the place of the discriminant. signal is an average class's
-// units over the noise of all steps together.
+// trust returns the weight of the trained classifier beside the discriminant: s² / (s² + halfTrusted²). The signal s is
+// an average class's units over the noise of all steps together.
 func trust(signal float64) float64 {
 	return signal * signal / (float64(signal*signal) + halfTrusted*halfTrusted)
 }
 
-// addDiscriminant blends the classifier with Fisher's linear discriminant of the means, for the covariance of a pilot's
-// features. That needs no release of its own.
+// addDiscriminant blends the classifier with Fisher's linear discriminant:
+//
+//	weights = trust·weights + sharpness·(1 − trust)·Σ⁻¹(class mean − pooled mean)
+//
+// Σ is the covariance of the pilot's features, so this needs no release of its own.
 func (t *training) addDiscriminant(s shrinkage.Structure, samples [][]float32, trust float32) {
 	if t.classes == 1 {
 		return

@@ -23,12 +23,13 @@ type effectSettings struct {
 // Effects are stretched by half, so that a label stays visible. Source: trials on the labelled sets of tools/suite.py.
 var defaultEffects = effectSettings{Contrast: 1.5, Pull: 1}
 
-// Source: the margin is from the same trials.
+// productMeans returns the estimator of the mean product of attributes and residuals.
+// Source: the margin is from trials on the labelled sets of tools/suite.py.
 func (t *training) productMeans() clipped.Means {
 	return clipped.Means{Groups: 1, Width: t.effectWidth, Sigma: t.sigma(), Margin: 1.1, Totals: &t.products}
 }
 
-// typicalNorm is that of the emphasised features, once their means are known.
+// typicalNorm returns the usual norm of an image's emphasised features. It is valid after the meanStage.
 func (t *training) typicalNorm() float32 { return t.totals.Radius / t.margin }
 
 func (t *training) contributeEffects(dst *clip.Vector, images []uint32, r *reader) {
@@ -49,11 +50,12 @@ func (t *training) setEffects(s shrinkage.Structure) {
 	}
 }
 
-// The inputs of an image with attributes, in the statistics' own units and negated: its effect, and that plus its class's mean.
+// The device's inputs for an image with attributes, in the statistics' units: −effect, and −(effect + class mean).
 const effectName, predictionName = "effect", "prediction"
 
-// withEffects matches what the attributes leave of the statistics. That alone would let any image of a cohort show an
-// attribute, so each is also pulled to its own prediction. It is pulled only within the span of the effects, and so keeps its variety.
+// withEffects returns the gradient that matches the statistics less the attributes' effects. Matching a cohort's mean
+// would let any of its images show an attribute, so each image is also pulled to its own prediction. The pull acts only
+// within the span of the effects, and so keeps the images' variety.
 func (t term) withEffects(g *statistics.Graph, s effectSettings, values device.Value, match func(device.Value) device.Value) device.Value {
 	if t.effects.Empty() {
 		return match(values)
@@ -68,7 +70,8 @@ func (t term) withEffects(g *statistics.Graph, s effectSettings, values device.V
 	return g.Add(match(plus(effectName)), g.Linear(along, g.Constant(t.name("effect_pull"), transposed, t.length, rank), device.NoParam))
 }
 
-// effectAxes map statistics to coordinates in the effects' span, which are orthonormal in the metric but for a ridge.
+// effectAxes returns the matrix that maps statistics to coordinates in the span of the effects. Up to a ridge, its axes
+// are orthonormal in the metric of steering.
 func (t term) effectAxes() (axes []float32) {
 	const ridge = 0.1 // of the mean eigenvalue
 	first, rows := t.dim-t.length, slices.Collect(slices.Chunk(t.effects.Weights, t.dim))
@@ -94,7 +97,7 @@ func (t term) effectAxes() (axes []float32) {
 	return axes
 }
 
-// loadEffect overwrites an effect on the features.
+// loadEffect sets a lane's inputs from an image's effect on the features. It overwrites effect.
 func (t term) loadEffect(s device.Stream, lane, class int, effect []float32) error {
 	first, prediction := t.dim-t.length, make([]float32, t.dim)
 	for j, gain := range t.gains {

@@ -13,7 +13,8 @@ import (
 	"github.com/dploda/dploda/internal/statistics"
 )
 
-// features are those of n images of a shape, by a generator's device and encoder. Thumbnails may have only the last ones.
+// features returns the standardised statistics of n images, computed on the generator's device. For thumbnails, only
+// the last part of the statistics may exist.
 func (m *model) features(ctx context.Context, g *sampler.Generator, shape device.Shape, n int, read func(i int) statistics.Example) ([][]float32, error) {
 	e, err := statistics.NewExtractor(m.kind, shape, g.Encoder, g.Device, g.Threads)
 	if err != nil {

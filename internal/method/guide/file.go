@@ -33,7 +33,7 @@ func (b *block) UnmarshalJSON(text []byte) error {
 	return jsonfile.DecodeStrict(raw.Settings, b.Settings)
 }
 
-// fit reports that a file of this many values has room for the tensors, which are about to be allocated.
+// fit reports whether a file of so many values has room for the tensors. It guards their allocation.
 func (s settings) fit(values int) bool {
 	dim, constants := 1000, 0 // the textures have more
 	for _, b := range s.Blocks {

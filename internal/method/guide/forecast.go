@@ -9,7 +9,8 @@ import (
 	"github.com/dploda/dploda/internal/statistics"
 )
 
-// pilotGain is how many units one counts for in the verdict, by the curves in docs/results.
+// pilotGain multiplies a class's signal in the forecast's verdict, for what the pilot denoises. Source: the curves in
+// docs/results.
 const pilotGain = 2
 
 func (p *guide) Forecast() phase.Forecast {
@@ -24,7 +25,7 @@ func (p *guide) summarised(f phase.Forecast) phase.Forecast {
 	return f
 }
 
-// cost forecasts time and memory, with a pilot of so many images.
+// cost forecasts the time and memory of the trainings, with a pilot of so many images.
 func (p *guide) cost(trainings []*training, pilot int) (f phase.Forecast) {
 	var deviceBytes int64
 	for i, t := range trainings {
@@ -71,7 +72,7 @@ func (p *guide) load(i int) statistics.Load {
 	return l
 }
 
-// passes are the forward passes that a training is worth.
+// passes returns the work of a training, in forward passes of one image.
 func (p *guide) passes(t *training, cost statistics.Cost) float64 {
 	batch, nominal := p.run.Batch(t.mechanism), float64(p.run.Spec.Nominal())
 	if t.Slow {

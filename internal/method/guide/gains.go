@@ -5,7 +5,8 @@ import "github.com/dploda/dploda/internal/numeric/linalg"
 // minPriorScale bounds how far noised deviations can shrink their prior. Source: a choice.
 const minPriorScale = 0.1
 
-// setGains evens the statistics' deviations out, and returns the factor by which the vectors of the means are longer than the statistics.
+// setGains sets each statistic's gain to about the inverse of its deviation, and sets the emphasis. It returns the
+// factor by which both together lengthen a typical vector.
 func (t *training) setGains(deviations []float32, noise float32) (stretch float32) {
 	prior := linalg.Scaled(max(linalg.Sum(deviations)/linalg.Sum(t.deviations), minPriorScale), t.deviations)
 	linalg.JamesStein(deviations, prior, noise)

@@ -69,7 +69,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	return p, p.calibrateShare()
 }
 
-// newGuide is not yet calibrated.
+// newGuide returns the phase before its noise is calibrated.
 func newGuide(r *phase.Run) *guide {
 	p := &guide{run: r, settings: newSettings(r, r.Base.Traits.Image, [2]int(r.Base.Thumbnails().Traits.Image[1:])), trust: 1}
 	p.settings.Blocks = blocksOf(r, p.settings)
@@ -119,7 +119,8 @@ func (p *guide) calibrateShare() error {
 	})
 }
 
-// calibrate sets the mechanism, and the depth that its noise allows. size takes the units over the noise of all steps together, and returns a sum's length.
+// calibrate sets the mechanism, and the depth of textures that its noise allows. size returns the length of a sum for a
+// signal, which is the units over the noise of all steps together.
 func (p *guide) calibrate(name string, epsilon float64, steps, batch int, size func(signal float64) int) error {
 	m, err := p.run.Subsampled(name, epsilon, steps, batch, func(signal float64) int {
 		if signal *= math.Sqrt(float64(steps)); signal < minFullSignal {

@@ -66,7 +66,7 @@ func (r *release) String() string {
 	return text
 }
 
-// statistics names them for people.
+// statistics returns the names of the kinds of statistics, for a message.
 func (s settings) statistics() string {
 	var names []string
 	for _, k := range s.kinds() {

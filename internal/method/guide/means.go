@@ -54,8 +54,9 @@ func (t *training) inverseEmphasis() []float32 {
 	return inverse
 }
 
-// setRelevance takes the features' variances between the classes. A variance from few classes is
-// uncertain, so its block's mean counts as priorClasses more.
+// setRelevance turns the features' variances between the classes into the weights of the classifier's inputs. A
+// variance from few classes is uncertain, so it is averaged with its block's mean variance, which counts as
+// priorClasses classes.
 func (t *training) setRelevance() {
 	const priorClasses = 3
 	own := float32(t.classes-1) / float32(t.classes-1+priorClasses)
@@ -69,8 +70,9 @@ func (t *training) setRelevance() {
 	}
 }
 
-// denoiseUnbiased stretches each denoised difference until its projection on the true one is as long as that.
-// Shrinkage alone would draw the classes together, which does more harm than noise.
+// denoiseUnbiased denoises each class's difference d from the pooled mean, and multiplies the result d̂ by (‖d‖² −
+// dim·σ²) / ‖d̂‖², within 1 and maxStretch. Shrinkage alone would draw the classes together, which does more harm than
+// noise.
 func (t *training) denoiseUnbiased(differences [][]float32, noises []float32, s shrinkage.Structure) {
 	const maxStretch = 2
 	var pooled float32 // the variance of the pooled mean's noise

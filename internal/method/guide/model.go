@@ -47,7 +47,8 @@ func newModel(k statistics.Kind, classes int, schema attributes.Schema) *model {
 	return m
 }
 
-// allocate appends a tensor. Checkpoints depend on their order.
+// allocate appends a tensor of zeros to the model, and returns its values. Checkpoints depend on the order of the
+// tensors.
 func (m *model) allocate(name string, dims ...int) []float32 {
 	size := 1
 	for _, n := range dims {
@@ -58,7 +59,7 @@ func (m *model) allocate(name string, dims ...int) []float32 {
 	return data
 }
 
-// name is that of one of the model's tensors, in the file and on a device.
+// name returns the full name of one of the model's tensors, in the file and on a device.
 func (m *model) name(tensor string) string { return m.Prefix + tensor }
 
 func fieldsOf(tensors []safetensors.Tensor) (fields phase.Fields) {
@@ -68,7 +69,8 @@ func fieldsOf(tensors []safetensors.Tensor) (fields phase.Fields) {
 	return fields
 }
 
-// standardise writes the features of an image's statistics, which may be only the last ones.
+// standardise writes (values − centre)·gains into features, and returns them. Both may be only the last part of the
+// statistics.
 func (m *model) standardise(features, values []float32) []float32 {
 	first := m.dim - copy(features, values)
 	linalg.AddScaled(features, -1, m.centre[first:])
@@ -76,7 +78,7 @@ func (m *model) standardise(features, values []float32) []float32 {
 	return features
 }
 
-// steered is the number of classes that the classifier knows.
+// steered returns the number of classes that the classifier knows.
 func (m *model) steered() int { return int(linalg.Sum(m.known)) }
 
 func argmax(x []float32) int { return max(slices.Index(x, slices.Max(x)), 0) }

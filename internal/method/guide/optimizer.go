@@ -91,7 +91,7 @@ func (t term) matching(g *statistics.Graph, cohort int) device.Matching {
 	}
 }
 
-// pooledNoise is that of the mean of all classes.
+// pooledNoise returns the standard deviation of the noise in the mean of all classes: (Σ 1/σₖ²)^−½.
 func (m *model) pooledNoise() float32 {
 	var precision float32
 	for _, noise := range m.noise {
@@ -157,7 +157,8 @@ func (o *optimizer) load(s device.Stream, members []member) (err error) {
 	return err
 }
 
-// remaining is the number of steps left, to which a step's rate is proportional. The last gradient's step also takes those that coast.
+// remaining returns the number of steps left, to which a step's rate is proportional. The last step with a gradient
+// also takes the momentum of the steps without one.
 func (o *optimizer) remaining(step int) float32 {
 	left := float32(o.pass.Steps - step)
 	if step+1 < o.gradients(o.pass.Pass) || left == 1 {
@@ -193,7 +194,8 @@ func store(s device.Stream, members []member) error {
 	return nil
 }
 
-// spreads are the root mean squares of the images' differences from their mean image, up to light and contrast.
+// spreads returns, for each image, the root mean square of what is left once each channel's mean and the image's
+// projection on the cohort's mean image are removed.
 func spreads(images [][]float32, shape device.Shape) (spreads []float32) {
 	area := shape.H * shape.W
 	uniform, common := slices.Repeat([]float32{1 / float32(area)}, area), make([]float32, shape.Len())

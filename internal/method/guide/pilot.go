@@ -33,8 +33,8 @@ type starter interface {
 	Starts() (draw func(class, ordinal int, random *draws.Stream) []float32, err error)
 }
 
-// piloted is the file of a finished schedule, denoised along a pilot's axes. It runs on the processor, so that
-// every coordinator finds the same bytes.
+// piloted returns the file of a finished schedule, with its means denoised along the principal axes of a pilot. It runs
+// on the processor, so that every coordinator computes the same bytes.
 func (p *guide) piloted(ctx context.Context, finished *schedule) ([]byte, error) {
 	s, err := p.newSchedule(finished.mechanism, p.plan(finished.mechanism)) // the learner's state stays as the checkpoints have it
 	if err = errors.Join(err, s.SetState(finished.State())); err != nil {
@@ -73,7 +73,7 @@ func pilotStream(index int, purpose draws.Purpose) *draws.Stream {
 	return draws.New(draws.SeedKey(0, "pilot")).Stream(uint64(index), 0, purpose)
 }
 
-// pilotPasses are short, and leave out the one that follows the network.
+// pilotPasses returns the passes that steer a pilot: shortened, and without the one that follows the network.
 func (r *release) pilotPasses() []pass {
 	passes := slices.DeleteFunc(r.passes(), func(p pass) bool { return p.hook == finish })
 	for i := range passes {
@@ -82,7 +82,8 @@ func (r *release) pilotPasses() []pass {
 	return passes
 }
 
-// pilot steers the starts of all classes toward the pooled means. Toward the classes' own, it would take on their noise.
+// pilot returns images of all classes that are steered toward the pooled mean. Steered toward the classes' means, they
+// would take on the noise that they are to remove.
 func (r *release) pilot(ctx context.Context, g *sampler.Generator, draw func(class, ordinal int, random *draws.Stream) []float32) (images [][]float32, _ error) {
 	pooled := &release{settings: r.settings}
 	for _, m := range r.models {
@@ -116,7 +117,7 @@ func (r *release) pilot(ctx context.Context, g *sampler.Generator, draw func(cla
 	return images, err
 }
 
-// pilotFeatures are those of variations of the images, emphasised and centred.
+// pilotFeatures returns the emphasised and centred features of random variations of the pilot's images.
 func (t *training) pilotFeatures(ctx context.Context, g *sampler.Generator, images [][]float32, shape device.Shape) ([][]float32, error) {
 	variation, mean := statistics.NewVariation(shape), make([]float32, t.dim)
 	samples, err := t.features(ctx, g, shape, pilotVariations*len(images), func(i int) statistics.Example {

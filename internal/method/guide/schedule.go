@@ -22,7 +22,8 @@ type schedule struct {
 	coordinator *phase.Coordinator // nil on a worker
 }
 
-// divideSteps gives each kind its share, and the first what rounding leaves.
+// divideSteps returns the steps of each kind of statistics, in proportion to its share. The first gets what rounding
+// leaves.
 func (p *guide) divideSteps(steps int) []int {
 	kinds, total := p.settings.kinds(), 0
 	for _, k := range kinds {
@@ -48,7 +49,8 @@ func (p *guide) plan(m plan.Mechanism) (trainings []*training) {
 	return trainings
 }
 
-// newSchedule fails only if a prior does, and returns the schedule all the same.
+// newSchedule returns a schedule whose trainings have their priors. If a prior fails, it returns the error and still a
+// schedule.
 func (p *guide) newSchedule(m plan.Mechanism, trainings []*training) (*schedule, error) {
 	s, priors := &schedule{settings: p.settings, mechanism: m, trainings: trainings}, phase.Fields{}
 	for _, t := range s.trainings {
@@ -73,7 +75,7 @@ func (s *schedule) learner(c *phase.Coordinator) *phase.Fit {
 	}}
 }
 
-// current is the index of the training under way, or of the last.
+// current returns the index of the training under way, or of the last one when all are done.
 func (s *schedule) current() int {
 	if i := slices.IndexFunc(s.trainings, func(t *training) bool { return !t.done() }); i >= 0 {
 		return i
@@ -81,7 +83,8 @@ func (s *schedule) current() int {
 	return len(s.trainings) - 1
 }
 
-// broadcast has the steps of the trainings that are done, and what the workers need of the current one.
+// broadcast returns the state that workers need: the step counts of the finished trainings, and the current training's
+// broadcast.
 func (s *schedule) broadcast() (fields phase.Fields) {
 	for _, t := range s.trainings[:s.current()] {
 		fields = append(fields, &t.step)
@@ -89,7 +92,8 @@ func (s *schedule) broadcast() (fields phase.Fields) {
 	return append(fields, s.trainings[s.current()].broadcast()...)
 }
 
-// receive takes a broadcast, whose steps decide what follows them, and returns the current training.
+// receive loads a broadcast and returns the current training. It reads the step counts first, since they determine the
+// layout of the rest.
 func (s *schedule) receive(state []byte) (*training, error) {
 	steps := state
 	for _, t := range s.trainings {
@@ -129,7 +133,8 @@ func (s *schedule) Encode() ([]byte, error) {
 	return Container.Encode(r.settings, r.tensors())
 }
 
-// release shares the models of the textures, and of the blocks whose training is useful.
+// release returns the textures' model and the models whose training is useful, with steering settings for their noise.
+// It shares their memory.
 func (s *schedule) release(useful func(*training) bool) *release {
 	first := s.trainings[0]
 	r, skill := &release{s.settings, []*model{first.model}}, float32(-math.MaxFloat32)

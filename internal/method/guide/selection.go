@@ -27,7 +27,7 @@ type selection struct {
 	validates       func(r *reader, images []uint32) bool
 }
 
-// selection is for a model's steps within the whole mechanism.
+// selection returns the selection for a model's steps within the whole mechanism.
 func (p *guide) selection(m *model, whole plan.Mechanism) selection {
 	s := selection{min(1, uncachedSignal/p.stepSignal(whole)), 1, validationEvery, readsByCoin, validatesByCoin}
 	if m.Slow {
@@ -44,7 +44,7 @@ func (p *guide) stepSignal(m plan.Mechanism) float64 {
 	return p.run.Batch(m) / max(m.NoiseMultiplier(), 1)
 }
 
-// selected are those of a unit's images that the next step reads.
+// selected returns the images of a unit that the next step reads.
 func (t *guideTask) selected(images []uint32) []uint32 {
 	most, round := maxUncached, int(t.step)
 	if t.Slow {
@@ -58,12 +58,13 @@ func (t *guideTask) selected(images []uint32) []uint32 {
 	return phase.Subsample(images, most, round)
 }
 
-// readsByCoin takes other units in each round.
+// readsByCoin reports whether a round reads a unit. Each round takes another stretch of the coins' range.
 func readsByCoin(t *guideTask, images []uint32, round int) bool {
 	return math.Mod(t.coins.Of(images)+float64(float64(round)*t.fraction), 1) < t.fraction
 }
 
-// validatesByCoin reads the coin's last bits, which say nothing of whether the unit is read.
+// validatesByCoin reports whether a unit validates. It uses the coin's last bits, which are independent of whether the
+// unit is read.
 func validatesByCoin(r *reader, images []uint32) bool {
 	return uint64(r.coins.Of(images)*0x1p53)%uint64(r.validationEvery) == 0
 }

@@ -66,7 +66,7 @@ var fullDepth, compactDepth = texture.Depth{Levels: 3, Mapped: 2}, texture.Depth
 // Source: tools/guard.py finds no loss.
 const coast = 12
 
-// newSettings have no blocks.
+// newSettings returns the settings of a guide of textures alone.
 func newSettings(r *phase.Run, image [3]int, thumbnail [2]int) settings {
 	s := settings{Image: image, Thumbnail: thumbnail, Depth: fullDepth, Classes: len(r.Classes), Steering: textures.SteeringFor(0), Coast: coast, warmup: warmup}
 	if len(r.Attributes) > 0 {
@@ -94,7 +94,7 @@ func (s settings) thumbnail() device.Shape {
 
 func (s settings) enlarges() bool { return s.image() != s.thumbnail() }
 
-// gradients is the number of a pass's steps that compute one.
+// gradients returns how many of a pass's steps compute a gradient.
 func (s settings) gradients(p statistics.Pass) int {
 	if s.Coast == 0 {
 		return p.Steps
@@ -109,7 +109,7 @@ func (s settings) valid() bool {
 		(s.Coast == 0 || s.Coast >= minCoast) && s.Steering.Valid() && !slices.ContainsFunc(s.Blocks, func(b block) bool { return !b.Settings.Valid() })
 }
 
-// kinds are the textures and then the blocks'.
+// kinds returns the textures, followed by the kind of statistics of each block.
 func (s *settings) kinds() []statistics.Kind {
 	kinds := []statistics.Kind{textures.New(s.image(), s.thumbnail(), s.Depth, &s.Steering)}
 	for _, b := range s.Blocks {
@@ -134,7 +134,7 @@ func newRelease(s settings) *release {
 
 func (r *release) texture() *model { return r.models[0] }
 
-// sumDim is the length of the longest sum.
+// sumDim returns the length of the longest sum of any stage.
 func (r *release) sumDim() (dim int) {
 	for _, m := range r.models {
 		dim = max(dim, m.classDim(), clipped.Dim(1, m.effectWidth))

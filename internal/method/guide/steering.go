@@ -28,7 +28,8 @@ type pass struct {
 	models []*model // that steer in it
 }
 
-// passes are the guide's, in their order. A slow kind steers only in its own pass, and those after it.
+// passes returns the passes of steering, in their order. A slow kind of statistics takes part only from its own pass
+// on.
 func (r *release) passes() []pass {
 	fast := func(models []*model) []*model {
 		return slices.DeleteFunc(slices.Clone(models), func(m *model) bool { return m.Slow })
@@ -47,8 +48,9 @@ func (r *release) passes() []pass {
 // Source: with this momentum, seven steps give the distance of twelve by tools/judge.py, on brain MRI and histology.
 var warmup = statistics.Pass{Steps: 7, Rate: 0.126, Momentum: 0.88, Peaks: 0.02}
 
-// weighKinds sets how far the textures steer beside an encoder, from the skills of both classifiers. Textures that tell
-// clearly less would fix the wrong outlines. Their classifier then makes small images teach less, though enlarged ones more.
+// weighKinds sets how strongly the textures steer beside an encoder, given the skill of each one's classifier. Textures
+// that tell the classes apart clearly worse would fix wrong outlines, so they lose their own pass. Unless images are
+// enlarged, their classifier is dropped too.
 func (r *release) weighKinds(textures, encoder float32) {
 	// The textures get no pass of their own if the encoder's classifier is so many times as far above chance as theirs.
 	// Source: trials on the sets of tools/suite.py.

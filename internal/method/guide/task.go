@@ -62,7 +62,7 @@ func (t *guideTask) SetParameters(state []byte) error {
 	return t.Prefetcher.SetParameters(state)
 }
 
-// setKey gives the device and the cache what the features depend on.
+// setKey loads the fitted tensors onto the device, and keys the cache of features by them, the centre and the gains.
 func (t *guideTask) setKey([]byte) (err error) {
 	key := [][]float32{t.centre, t.gains}
 	for _, tensor := range t.Fitted {
@@ -98,7 +98,8 @@ func (r *reader) exact(i int) []float32 {
 	return r.standardise(r.features, values)
 }
 
-// quantised features are the same whether or not the cache has room for them.
+// quantised returns an image's features as bytes. They are rounded whether or not the cache has room, so that a
+// contribution does not depend on the cache.
 func (r *reader) quantised(i int) []uint8 {
 	return r.codes.Get(i, func() []uint8 {
 		features, codes := r.exact(i), make([]uint8, len(r.features))

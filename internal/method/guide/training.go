@@ -40,7 +40,7 @@ type training struct {
 	tallies    []float32      // see validate
 }
 
-// classDim is the length of a sum by class: of the means, or of the gradient and the tallies.
+// classDim returns the length of the longest sum by class: that of the means, or that of the gradient and the tallies.
 func (m *model) classDim() int { return max(clipped.Dim(m.classes, m.dim), len(m.Weights)+m.classes) }
 
 func (p *guide) newTraining(m *model, part plan.Mechanism, s selection, maxCentreSteps int) *training {
@@ -64,15 +64,16 @@ func (p *guide) newTraining(m *model, part plan.Mechanism, s selection, maxCentr
 
 const minCentreSteps = 3
 
-// centreSteps are more where the noise is large. Each divides the centre's squared error by one plus its
-// squared signal-to-noise ratio, and what is left of that error takes up the clipping radius.
+// centreSteps returns how many steps estimate the centre: more where the noise is large. Each step divides the centre's
+// squared error by 1 + SNR², and the error that remains uses up clipping radius.
 func (p *guide) centreSteps(m *model, part plan.Mechanism) int {
 	const perNoise = 4
 	signal := p.run.Batch(part) / part.NoiseMultiplier()
 	return minCentreSteps + int(perNoise*float64(m.classDim()/m.classes)/(signal*signal))
 }
 
-// margin is wider where the noise is small: clipping discounts unusual images, which are then not drawn.
+// margin returns the clipping radius over a typical unit's norm. It is wider where the noise is small, since clipping
+// discounts unusual images, which are then not drawn.
 func (p *guide) margin(part plan.Mechanism, fraction float64) float32 {
 	// The clipping radius over a typical unit's norm is 1 at this effective size of a class, and follows its fourth root within the limits.
 	// Source: trials on the sets of tools/suite.py.
@@ -87,7 +88,7 @@ func (t *training) stage() stage {
 
 func (t *training) done() bool { return int(t.step) >= t.mechanism.Steps }
 
-// hasMeans includes the effects.
+// hasMeans reports whether the means and the attributes' effects are estimated.
 func (t *training) hasMeans() bool { return t.stage() == descentStage }
 
 func (t *training) sigma() float32 { return float32(phase.Sigma(t.mechanism)) }
@@ -100,7 +101,7 @@ func (t *training) estimator() clipped.Means {
 	return m
 }
 
-// broadcast is all of the state that the workers read in the next step.
+// broadcast returns the part of the state that the workers read in the next step.
 func (t *training) broadcast() phase.Fields {
 	fields := slices.Concat(phase.Fields{&t.step, &t.totals.Radius}, fieldsOf(t.Fitted), phase.Fields{t.centre, t.gains, t.emphasis, t.Pooled})
 	if t.stage() == effectStage {
@@ -135,7 +136,7 @@ func (t *training) contribute(dst *clip.Vector, images []uint32, r *reader) {
 	}
 }
 
-// update takes the next step's noised sum, which may be longer than it needs.
+// update takes in the next step's noised sum, which may be longer than the stage needs.
 func (t *training) update(sum []float32) {
 	switch e := t.estimator(); t.stage() {
 	case centreStage:

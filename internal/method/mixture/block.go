@@ -50,7 +50,7 @@ type reader struct {
 
 func (b *block) of(code []float32) []float32 { return code[b.from:b.to] }
 
-// argsort returns the indices of x from its least value on.
+// argsort returns the indices that sort x in ascending order.
 func argsort(x []float32) []int {
 	order := make([]int, len(x))
 	for i := range order {
@@ -62,6 +62,7 @@ func argsort(x []float32) []int {
 
 // Files and states hold indices as floats.
 
+// floatsOf converts indices to floats, as files and states hold them.
 func floatsOf(indices []int) []float32 {
 	floats := make([]float32, len(indices))
 	for j, i := range indices {

@@ -31,7 +31,8 @@ func (f *fit) seedCentroids(e clipped.Means) {
 	clear(f.offsets) // the components explain what they can first
 }
 
-// moveCentroids also lets those with few units, whose means would be noise, split the largest components.
+// moveCentroids takes a step of k-means. In the early steps it also moves the centroids with few units, whose means
+// would be noise, beside the largest components, which splits these.
 func (f *fit) moveCentroids(e clipped.Means) {
 	const few, jitter, settling = 0.45, 0.03, 2
 	sizes, random, centroids := make([]float32, f.Components), f.random(), rows(f.centroids, 2*f.latent())
@@ -50,8 +51,8 @@ func (f *fit) moveCentroids(e clipped.Means) {
 	}
 }
 
-// setShares drops those that noise explains: they would put another class's images under this one's label.
-// Components of the same class then join in groups.
+// setShares sets each class's shares of the components. It zeroes the shares that noise explains, since they would put
+// another class's images under this label. It then groups the components by their main class, for the covariances.
 func (f *fit) setShares(e clipped.Means) {
 	memberships, noises := make([][]float32, f.Classes), make([]float32, f.Classes)
 	for class := range memberships {
@@ -84,8 +85,8 @@ func (f *fit) setShares(e clipped.Means) {
 	linalg.Scale(f.search.Shares, 1/linalg.Sum(f.search.Shares))
 }
 
-// significantZ is the z-score from which a value of the rows is not taken for noise. It rises as the true values get
-// sparser, which keeps the false discovery rate near 2 % (Abramovich, Benjamini, Donoho and Johnstone 2006).
+// significantZ returns the z-score from which a value of the rows is not taken for noise: √(4 + 2·ln(values / values
+// above 2σ)). This keeps the false discovery rate near 2 % (Abramovich, Benjamini, Donoho and Johnstone 2006).
 func significantZ(rows [][]float32, noises []float32) float32 {
 	const denseZ = 2
 	var all, large float32

@@ -47,7 +47,8 @@ func (f *fit) Finish() (usable bool) {
 // Encode implements phase.Estimator.
 func (f *fit) Encode() ([]byte, error) { return f.result().encode() }
 
-// result shares the fit's means. Each group's covariance is shrunk toward the shared one.
+// result returns the model that the sums so far give. It shares the fit's means, and shrinks each group's covariance
+// toward the common one.
 func (f *fit) result() *model {
 	const inflation = 1.15 // makes up for the variance that clipping and shrinkage lose
 	m, e, variances, axes := *f.model, f.estimator(), f.variances, f.axes

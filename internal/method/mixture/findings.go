@@ -12,6 +12,8 @@ import (
 
 // A finding spans the thumbnail and the map of tokens. It lies in both as they are decoded, since only the thumbnail is registered.
 
+// finding returns the shape of a finding, which spans the thumbnail and the map of tokens. It applies to both as they
+// are decoded, since only the thumbnail is registered.
 func (s spec) finding() finding.Shape {
 	f := finding.Shape{Image: s.shape()}
 	_ = json.Unmarshal(s.Blocks[tokenmap.Name], &f.Map) // without the block it is not valid
@@ -22,7 +24,8 @@ func (m *model) findingTerms(x sample) []float32 {
 	return append(m.dct.Forward(x[thumbnailName]), x[tokenmap.Name]...)
 }
 
-// unexplained is what its mean leaves of an image, as a search takes it. The mean gets the image's pose.
+// unexplained returns an image's finding terms less those of its component's and class's mean. The mean is first given
+// the image's pose.
 func (m *model) unexplained(code []float32, component, class int) []float32 {
 	mean := make([]float32, len(code))
 	m.addMean(mean, 1, component, class)

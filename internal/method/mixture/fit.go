@@ -25,10 +25,10 @@ type fit struct {
 	step         int32
 	totals       clipped.Totals
 	templates    []float32 // [class][term]: rough means
-	centre       []float32 // their mean
+	centre       []float32 // the mean of the templates
 	gains        []float32 // by which the terms are multiplied in a sum
-	norm         float32   // typical of a residual, with the gains
-	varyingShare float32   // of its square, that the varying terms hold
+	norm         float32   // the typical norm of a residual after the gains
+	varyingShare float32   // the part of norm² that the varying terms hold
 	order        []float32 // of the terms, by falling deviation
 	clusters     []float32 // [latent][varying]: the axes of k-means
 	anchors      []float32 // [class][latent]: the templates along these
@@ -49,7 +49,7 @@ func newFit(s spec, m plan.Mechanism) *fit {
 	return f
 }
 
-// broadcast is all of the state that workers read.
+// broadcast returns the part of the state that the workers read.
 func (f *fit) broadcast() phase.Fields {
 	return phase.Fields{
 		&f.step, &f.totals.Radius, &f.norm, f.templates, f.centre, f.gains, f.order, f.clusters, f.anchors, f.centroids, f.axes,
@@ -57,7 +57,7 @@ func (f *fit) broadcast() phase.Fields {
 	}
 }
 
-// stage is that of the next step, or else the last.
+// stage returns the stage of the next step, or the last stage when all are done.
 func (f *fit) stage() stage { return f.steps[min(int(f.step), len(f.steps)-1)].stage }
 
 func (f *fit) estimator() clipped.Means {
@@ -65,12 +65,12 @@ func (f *fit) estimator() clipped.Means {
 	return clipped.Means{Groups: groups, Width: width, Sigma: float32(phase.Sigma(f.mechanism)), Margin: margin, Totals: &f.totals}
 }
 
-// membershipWeight is that of a component's indicator beside a residual.
+// membershipWeight returns the weight of a component's indicator beside a residual in a sum.
 func (f *fit) membershipWeight() float32 {
 	return f.norm * float32(f.Components) / float32(2*f.Components+4)
 }
 
-// point is the varying terms of a code's difference from the centre.
+// point returns gains·(code − centre) for the terms that have a covariance.
 func (f *fit) point(code []float32) []float32 {
 	point := make([]float32, f.Varying)
 	for j, at := range f.varying {
@@ -80,13 +80,13 @@ func (f *fit) point(code []float32) []float32 {
 	return point
 }
 
-// latentOf is what k-means sees of a code: its point along the principal axes, and its class's.
-// So classes share components where they are alike, and get their own where they are not.
+// latentOf returns the point that k-means clusters: a code's coordinates along the principal axes, followed by those of
+// its class's template. So classes share components where they are alike, and get their own where they are not.
 func (f *fit) latentOf(code []float32, class int) []float32 {
 	return append(linalg.Apply(f.clusters, f.point(code)), row(f.anchors, class, f.latent())...)
 }
 
-// nearest returns the component of a code, and its latent point less that centroid.
+// nearest returns the component whose centroid is nearest to a code's latent point, and the point less that centroid.
 func (f *fit) nearest(code []float32, class int) (best int, residual []float32) {
 	if f.stage() < clusterStage || f.Components == 1 {
 		return 0, nil
@@ -105,7 +105,8 @@ func (f *fit) nearest(code []float32, class int) (best int, residual []float32) 
 	return best, latent
 }
 
-// contribute adds an image's values to its group's row, and overwrites its code. Goroutines may share a fit for it.
+// contribute adds an image's values for the current stage to its group's row. It overwrites the code x. Goroutines may
+// share a fit for it.
 func (f *fit) contribute(x []float32, class int, labels attributes.Row, group func(int) []float32) {
 	k, latent := f.nearest(x, class)
 	switch f.stage() {

@@ -40,7 +40,7 @@ func read(content []byte) (Source, error) {
 	return s, nil
 }
 
-// FormatOf is that of the files which read decodes.
+// FormatOf returns the format of the files that read decodes.
 func FormatOf(read func(content []byte) (Source, error)) *sampler.Format {
 	return &sampler.Format{
 		File: File,
@@ -72,13 +72,13 @@ func (l link) Start(c *sampler.Compiled, r *diffusion.Request, random *draws.Dra
 	r.Start, r.From = image, c.Timestep(l.noise, float64(contrast))
 }
 
-// Layout repeats the draw of Start.
+// Layout implements sampler.Layouter. It draws the same image as Start.
 func (l link) Layout(g *sampler.Generator, index int) []float32 {
 	image, _ := l.Image(g.Class(index), g.Ordinal(index), g.Attributes(index), draws.New(g.Key).Stream(uint64(index), 0, draws.Mixture))
 	return image
 }
 
-// Target repeats the draw of Start.
+// Target implements sampler.Targeter. It draws the same sample as Start.
 func (l link) Target(c *sampler.Compiled, r *diffusion.Request, random *draws.Draws) map[string][]float32 {
 	if l.Targets == nil {
 		return nil

@@ -27,8 +27,8 @@ type model struct {
 	effects *effects.Model // on the terms, and then on the shares
 	search  finding.Search
 
-	// A residual is normal numbers, the first of them times the component's group's local factor, and all times the factor.
-	varying []float32 // the terms that have one
+	// A residual is z·factor for standard normal z, whose first Local values are first multiplied by the group's locals.
+	varying []float32 // the terms that have a residual
 	groups  []float32 // [component]
 	locals  []float32 // [group][local][local]
 	factor  []float32 // [varying][varying]
@@ -48,20 +48,21 @@ func newModel(s spec) *model {
 	return m
 }
 
-// addMean adds that of a component in a class, times a sign.
+// addMean adds sign·(the component's mean + the class's offset) to a code.
 func (m *model) addMean(code []float32, sign float32, component, class int) {
 	linalg.AddScaled(code, sign, row(m.means, component, m.terms))
 	linalg.AddScaled(code, sign, row(m.offsets, class, m.terms))
 }
 
-// Any strata consecutive images of a class have about its shares of the components, since a cohort is steered to the
-// class's mean. The stride mixes their order.
+// The choice of components is stratified: any run of strata images of a class has about the class's shares. A cohort
+// needs that, since it is steered to the class's mean. The stride shuffles the strata.
 const strata, stride = 16, 7
 
 // maxShift is the factor by which attributes may change a component's share.
 const maxShift = 100
 
-// draw takes an image's ordinal among those of its class.
+// draw returns a sample of a class. ordinal is the image's number within its class, which stratifies the choice of the
+// component.
 func (m *model) draw(class, ordinal int, labels attributes.Row, random *draws.Stream) sample {
 	k, effect, shares := 0, m.effects.Predict(class, labels), slices.Clone(row(m.shares, class, m.Components))
 	for i, share := range shares {
@@ -85,7 +86,7 @@ func (m *model) draw(class, ordinal int, labels attributes.Row, random *draws.St
 	return x
 }
 
-// start is a draw's thumbnail, and the standard deviation of its pixels.
+// start draws a sample, and returns its thumbnail and the standard deviation of the thumbnail's pixels.
 func (m *model) start(class, ordinal int, labels attributes.Row, random *draws.Stream) (image []float32, contrast float32) {
 	image = m.draw(class, ordinal, labels, random)[thumbnailName]
 	centred := slices.Clone(image)
@@ -97,7 +98,7 @@ func (m *model) start(class, ordinal int, labels attributes.Row, random *draws.S
 
 var container = sampler.Container{Kind: name, Version: strconv.Itoa(config.Format)}
 
-// tensors share the model's memory.
+// tensors returns the file's tensors, which share the model's memory.
 func (m *model) tensors() []safetensors.Tensor {
 	tensors := append(m.effects.Tensors(""),
 		tensor("shares", m.shares, m.Classes), tensor("means", m.means, m.Components), tensor("offsets", m.offsets, m.Classes),

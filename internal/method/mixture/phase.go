@@ -33,7 +33,7 @@ var Method = phase.Method{New: newPhase, Format: FormatOf(read).With(latent.Hold
 	{Audit: auditedWithTokens, Attack: audit.Attack{Name: "mixture-tokens", Design: audit.EveryStage}},
 }}
 
-// After is Method, which is also audited on the attributes that an earlier method counts.
+// After returns Method with a further audit, on the attributes that the labels' method counts.
 func After(labels phase.Method) phase.Method {
 	return effects.Audited(Method, labels, name, audited)
 }
@@ -45,7 +45,8 @@ type mixturePhase struct {
 	fraction float64 // of the units, which is read
 }
 
-// UsefulMuSquared is the most that a mixture with an encoder gains from, beyond which the guide gains more. Its signal is μ times the units that it reads.
+// UsefulMuSquared returns the μ² beyond which a mixture with an encoder gains less than the guide would: (ample signal
+// / units read)².
 func UsefulMuSquared(r *phase.Run) float64 {
 	// With an encoder, the mixture gains nothing beyond the larger of these effective sizes, in all and for each class.
 	// Source: trials on the sets of tools/suite.py.
@@ -150,7 +151,7 @@ func (p *mixturePhase) Forecast() phase.Forecast {
 	}
 }
 
-// audited is as large as for a signal that pays for every stage, and has enough components for a step of k-means to tell canaries apart.
+// audited adds a mixture that has every stage, and enough components for a step of k-means to tell canaries apart.
 func audited(r *phase.Run, _ int) error {
 	const signal = 1200
 	r.Spec.Mixture = &config.Mixture{Format: config.Format, Share: 0.3, Components: 16}
@@ -159,7 +160,7 @@ func audited(r *phase.Run, _ int) error {
 	}})
 }
 
-// auditedWithTokens has a tiny encoder of random weights, and few enough classes for findings.
+// auditedWithTokens adds a mixture with a tiny encoder of random weights, and with few enough classes for findings.
 func auditedWithTokens(r *phase.Run, steps int) error {
 	r.Encoder, r.Classes = vit.Random(1), r.Classes[:3]
 	return audited(r, steps)

@@ -21,8 +21,8 @@ type spec struct {
 	Classes     int                        `json:"classes"`
 	Components  int                        `json:"components"`
 	Varying     int                        `json:"varying"`     // so many terms have a covariance
-	Covariances int                        `json:"covariances"` // so many groups of components have their own,
-	Local       int                        `json:"local"`       // along so many of its principal axes
+	Covariances int                        `json:"covariances"` // so many groups of components have a covariance of their own
+	Local       int                        `json:"local"`       // a group's covariance spans so many principal axes
 	Findings    bool                       `json:"findings,omitempty"`
 	Attributes  attributes.Schema          `json:"attributes,omitempty"`
 
@@ -33,7 +33,8 @@ type spec struct {
 // The most components, and the most terms with a covariance. Source: limits on the length of a sum.
 const maxComponents, maxVarying = 64, 192
 
-// choose returns the largest mixture that a signal pays for: the units over the noise of all steps together.
+// choose returns the largest mixture that a signal supports. The signal is the units over the noise of all steps
+// together.
 func choose(r *phase.Run, signal float64) (s spec, ok bool) {
 	// The mixture's effective size that is set aside for k-means, and that each component then takes. Source: trials on the sets of tools/suite.py.
 	const firstComponent, component = 500, 150
@@ -57,7 +58,7 @@ func choose(r *phase.Run, signal float64) (s spec, ok bool) {
 	return s, ok && s.valid()
 }
 
-// open makes the blocks, and reports whether they are possible.
+// open builds the blocks from their settings, and reports whether these are valid.
 func (s *spec) open() bool {
 	if i := s.shape(); i.C != 1 && i.C != 3 || min(i.H, i.W) < 1 || max(i.H, i.W) > statistics.MaxSide || s.Blocks[thumbnailName] == nil {
 		return false
@@ -82,7 +83,7 @@ func (s spec) valid() bool {
 
 func (s spec) shape() device.Shape { return device.Shape{C: s.Shape[0], H: s.Shape[1], W: s.Shape[2]} }
 
-// onDevice is the index of the block that has a network, or -1.
+// onDevice returns the index of the block that has a network, or -1.
 func (s spec) onDevice() int {
 	return slices.IndexFunc(s.blocks, func(b *block) bool { return b.network != nil })
 }

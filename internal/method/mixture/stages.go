@@ -11,7 +11,7 @@ import (
 // A stage is some steps that estimate the same means.
 type stage int
 
-// Each sums what the model so far leaves of the codes, unless it says otherwise.
+// A stage sums residuals, which are the codes less the model so far, unless its comment says otherwise.
 const (
 	centreStage     stage = iota // of all images
 	templateStage                // by class, to which images are then registered
@@ -33,7 +33,8 @@ type step struct {
 	last bool
 }
 
-// schedule gives each part of the model steps by its size. All steps have the same noise, so only their proportions matter.
+// schedule returns the steps, of which each part of the model gets more the larger it is. All steps have the same
+// noise, so only their proportions matter.
 func (s spec) schedule() (steps []step) {
 	add := func(stage stage, times, length int) {
 		for i := range times * length {
@@ -61,10 +62,10 @@ func (s spec) schedule() (steps []step) {
 	return steps
 }
 
-// latent is the number of principal axes along which k-means works.
+// latent returns the number of principal axes along which k-means works.
 func (s spec) latent() int { return min(16, s.Varying) }
 
-// layout is that of a sum.
+// layout returns the number of groups in a stage's sum, and the length of each.
 func (s spec) layout(stage stage) (groups, width int) {
 	switch stage {
 	case templateStage:
@@ -89,7 +90,7 @@ func (s spec) layout(stage stage) (groups, width int) {
 	return 1, s.terms
 }
 
-// dim is the length of the longest sum.
+// dim returns the length of the longest sum.
 func (s spec) dim() (n int) {
 	for _, step := range s.schedule() {
 		n = max(n, clipped.Dim(s.layout(step.stage)))

@@ -84,7 +84,8 @@ func (t *mixtureTask) unit(dst *clip.Vector, images []uint32) {
 	}
 }
 
-// add rounds the code whether or not the caches have room for it.
+// add adds an image's values to a unit's contribution. It rounds the code to bfloat16 whether or not the caches have
+// room, so that a contribution does not depend on them.
 func (t *mixtureTask) add(image int, group func(int) []float32) {
 	pooled := t.codes.Get().(*[]float32)
 	defer t.codes.Put(pooled)

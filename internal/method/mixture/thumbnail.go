@@ -14,16 +14,17 @@ const thumbnailName = "thumbnail"
 
 // A thumbnail's terms are its light, contrast and pose, and the lowest frequencies of what these leave. Its settings are their number.
 var thumbnails = kind{name: thumbnailName, open: openThumbnail, choose: func(r *phase.Run, s spec, signal float64) any {
-	// The thumbnail has the first value times the effective size of a class in terms, with classes counted as at least the second,
-	// and within the last two. A term that noise drowns would still take its part of the clipped norm. Source: trials on the sets of tools/suite.py.
+	// The number of terms is termsPerSignal·signal / max(classes, fewClasses), within minTerms and maxTerms. A term that
+	// noise drowns would still take its part of the clipped norm. Source: trials on the sets of tools/suite.py.
 	const termsPerSignal, fewClasses, minTerms, maxTerms = 4, 8, 48, 1024
-	if !r.Regions.Empty() { // they are placed on the anatomy, which needs its outlines
+	if !r.Regions.Empty() { // regions are placed on the anatomy, which needs its outlines
 		signal *= max(1, fewClasses/(2+float64(s.Classes)))
 	}
 	return min(max(int(termsPerSignal*signal/float64(max(s.Classes, fewClasses))), minTerms), maxTerms, layout.All(s.shape()))
 }}
 
-// openThumbnail weighs the terms. Source: trials on the sets of tools/suite.py.
+// openThumbnail returns the thumbnail's block, with the weights of its terms. Source: trials on the sets of
+// tools/suite.py.
 func openThumbnail(s spec, settings json.RawMessage) *block {
 	var terms int
 	shape, leading := s.shape(), layout.Leading(s.Shape[0])
@@ -32,7 +33,8 @@ func openThumbnail(s spec, settings json.RawMessage) *block {
 	}
 	t := layout.New(shape, terms)
 	linalg.Scale(t.Weights[:leading], 3)
-	for j, i := range t.Order { // these grow with the root of the frequency, which spreads a norm over the terms with the least error in the pixels
+	// Weights that grow with the root of the frequency spread a norm over the terms with the least error in the pixels.
+	for j, i := range t.Order {
 		f := layout.Frequency(i, shape.H, shape.W)
 		t.Weights[leading+j] *= 1.7 * linalg.Sqrt(f+0.03) / (f + 0.1)
 	}
@@ -47,7 +49,7 @@ func openThumbnail(s spec, settings json.RawMessage) *block {
 	}
 }
 
-// thumbnailReader registers each image to its class's mean.
+// thumbnailReader returns a reader that registers each image to its class's mean before it measures it.
 func thumbnailReader(t *layout.Transform, r *phase.Run, w *phase.Worker) reader {
 	const stiffness = 0.4
 	data, templates := w.Thumbnails(r.Base), make([]*pose.Template, len(r.Classes))

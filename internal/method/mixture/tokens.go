@@ -60,7 +60,8 @@ func openTokens(_ spec, settings json.RawMessage) *block {
 	}
 }
 
-// tokenReader takes the network's map. side is the root of its tokens, so that its terms have the norm of one.
+// tokenReader returns a reader of the network's map of tokens. It divides by side, the root of the number of tokens, so
+// that the terms have the norm of one token.
 func tokenReader(order []float32, side float32) reader {
 	return reader{terms: func(_ int, tokenMap []float32) []float32 { return linalg.Scaled(1/side, gather(tokenMap, order)) }}
 }

@@ -46,7 +46,7 @@ func (f *fit) Update(step int, sum []float32) error {
 	case covarianceStage:
 		f.setAxes(e)
 	}
-	if next := f.stage(); next != s.stage || next == clusterStage { // where a smaller radius would hide a far minority
+	if next := f.stage(); next != s.stage || next == clusterStage { // a smaller radius would hide a far minority
 		e.Radius = f.firstRadius(next)
 	}
 	e.Reset(e.Radius)
@@ -72,7 +72,7 @@ func (f *fit) firstRadius(s stage) float32 {
 	return f.norm
 }
 
-// bands are ever longer runs of n values.
+// bands returns the ends of runs that divide n values: 16, 32, 64, …, n.
 func bands(n int) (ends []int) {
 	for end := 16; end < n; end *= 2 {
 		ends = append(ends, end)
@@ -80,7 +80,7 @@ func bands(n int) (ends []int) {
 	return append(ends, n)
 }
 
-// denoise takes codes, and the noise of each with the gains.
+// denoise shrinks codes in place, band by band. noises are the standard deviations of their terms after the gains.
 func (f *fit) denoise(codes [][]float32, noises []float32) {
 	ordered := make([][]float32, len(codes))
 	for i, code := range codes {
@@ -100,8 +100,15 @@ func (f *fit) removeGains(code []float32) {
 	}
 }
 
-// refine adds each group's mean residual to its code. It denoises their mean, which the centre joins, and their differences from it:
-// the whole, since the codes so far have more noise than the residuals. It returns the new centre.
+// refine improves the code of each group, which is relative to centre, by the group's mean residual r, and returns the
+// new centre:
+//
+//	c = code + r
+//	m = Σ c/σ / Σ 1/σ, the mean over all groups' units
+//	code = denoise(c − m)
+//	new centre = denoise(centre + m)
+//
+// It denoises c and not r alone, since the codes so far have more noise than the residuals.
 func (f *fit) refine(codes [][]float32, centre []float32, e clipped.Means) []float32 {
 	pooled, noises, precision := make([]float32, f.terms), make([]float32, e.Groups), float32(0)
 	for g, code := range codes {
@@ -122,7 +129,7 @@ func (f *fit) refine(codes [][]float32, centre []float32, e clipped.Means) []flo
 	return pooled
 }
 
-// setTemplates leaves a mixture whose components are all the centre.
+// setTemplates refines the centre and the classes' templates, and sets every component's mean to the centre.
 func (f *fit) setTemplates(e clipped.Means) {
 	offsets := rows(f.offsets, f.terms)
 	copy(f.centre, f.refine(offsets[:e.Groups], f.centre, e))
@@ -130,7 +137,8 @@ func (f *fit) setTemplates(e clipped.Means) {
 	linalg.WeightedSum(f.templates, 1, f.offsets, 1, slices.Repeat(f.centre, f.Classes))
 }
 
-// orderTerms takes their mean absolute deviations, and gives each block its weight in the sums.
+// orderTerms sorts the terms by their mean absolute deviations, and sets the gains so that each block has its weight in
+// a sum.
 func (f *fit) orderTerms(e clipped.Means) {
 	const maxGain, rankWeight = 4, 16
 	deviations, noise := e.Mean(0, 1)
@@ -155,7 +163,8 @@ func (f *fit) orderTerms(e clipped.Means) {
 	f.norm, f.varyingShare = e.Radius/margin*linalg.Sqrt(after/before), (linalg.Inner(varying, varying)+1e-12)/(linalg.Inner(deviations, deviations)+1e-12)
 }
 
-// smooth shrinks values that fall slowly toward their means in ever longer runs, as far as noise explains the difference.
+// smooth denoises values that fall slowly: it shrinks each run of them toward the run's mean by the James–Stein rule.
+// The runs grow by half each time.
 func smooth(values []float32, noise float32) {
 	for from := 0; from < len(values); from += from/2 + 8 {
 		run := values[from:min(from+from/2+8, len(values))]
@@ -163,7 +172,8 @@ func smooth(values []float32, noise float32) {
 	}
 }
 
-// setComponents moves those that may have no units to the centre, lest a share that is noise should draw from them.
+// setComponents refines the components' means. It moves a component whose number of units is within the noise to the
+// centre, so that a share that is only noise draws no image from a mean that is only noise.
 func (f *fit) setComponents(e clipped.Means) {
 	means := rows(f.means, f.terms)
 	centre := f.refine(means, make([]float32, f.terms), e)
@@ -173,7 +183,7 @@ func (f *fit) setComponents(e clipped.Means) {
 	}
 }
 
-// setOffsets moves what all classes share to the components.
+// setOffsets refines the classes' offsets, and moves their common part into the components' means.
 func (f *fit) setOffsets(e clipped.Means) {
 	shift := f.refine(rows(f.offsets, f.terms), f.centre, e)
 	linalg.AddScaled(shift, -1, f.centre)

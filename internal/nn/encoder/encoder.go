@@ -5,7 +5,6 @@ package encoder
 
 import (
 	"context"
-	"fmt"
 	"math"
 
 	"gonum.org/v1/gonum/mat"
@@ -83,68 +82,6 @@ func (n *Network) Table(ctx context.Context, dev device.Device, threads int, ima
 		rows.SetRow(i, features)
 		return nil
 	})
-}
-
-// Fit whitens a network's features on public images, and returns their vectors as well. The
-// encoder has the network's weights in half precision, as its file keeps them.
-func Fit(ctx context.Context, dev device.Device, threads int, n *Network, images Images) (*Encoder, [][]float32, error) {
-	n = n.halved()
-	count, width := images.Len(), n.Width()
-	if count < 2*width {
-		return nil, nil, fmt.Errorf("the covariance of %d features needs at least %d public images, not %d", width, 2*width, count)
-	}
-	rows, err := n.Table(ctx, dev, threads, images)
-	if err != nil {
-		return nil, nil, err
-	}
-	e, err := whiten(n, mat.DenseCopyOf(rows))
-	if err != nil {
-		return nil, nil, err
-	}
-	vectors := make([][]float32, count)
-	for i := range vectors {
-		vectors[i] = e.whitened(rows.RawRowView(i))
-	}
-	content, err := e.Encode()
-	e.Hash = hashOf(content)
-	return e, vectors, err
-}
-
-// whiten takes the principal directions of the rows, each scaled to variance 1.
-func whiten(n *Network, rows *mat.Dense) (*Encoder, error) {
-	count, width := rows.Dims()
-	e := &Encoder{Network: n, center: make([]float32, width), whitening: make([][]float32, width)}
-	for k := range width {
-		e.center[k] = float32(mat.Sum(rows.ColView(k)) / float64(count))
-	}
-	for i := range count {
-		row := rows.RawRowView(i)
-		for k := range row {
-			row[k] -= float64(e.center[k])
-		}
-	}
-	covariance := mat.NewSymDense(width, nil)
-	covariance.SymOuterK(1/float64(count), rows.T())
-	var eigen mat.EigenSym
-	if !eigen.Factorize(covariance, true) {
-		return nil, errNoNumber
-	}
-	var vectors mat.Dense
-	eigen.VectorsTo(&vectors)
-	variances := eigen.Values(nil) // ascending
-	for i := width - 1; i >= max(0, width-Directions) && variances[i] > leastVariance*variances[width-1]; i-- {
-		direction, scale := vectors.ColView(i), 1/math.Sqrt(variances[i])
-		if largest(direction) < 0 { // its opposite is as good: one of them for all
-			scale = -scale
-		}
-		for k := range width {
-			e.whitening[k] = append(e.whitening[k], float32(scale*direction.AtVec(k)))
-		}
-	}
-	if e.Dimensions() < 2 {
-		return nil, fmt.Errorf("the public images all look alike to %s: give more varied images", n.Name)
-	}
-	return e, nil
 }
 
 // largest is the element of the largest magnitude.

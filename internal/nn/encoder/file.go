@@ -151,20 +151,3 @@ func (n *Network) check() error {
 	}
 	return n.build()
 }
-
-// halved is the network with its weights rounded to half precision, where that has such
-// numbers. Biases are few and stay as they are.
-func (n *Network) halved() *Network {
-	h := *n
-	h.weights = map[string]safetensors.Tensor{}
-	for name, t := range n.weights {
-		if len(t.Dims) > 1 && !slices.ContainsFunc(t.Data, func(v float32) bool { return notFinite(safetensors.Half(v)) }) {
-			t.Data = slices.Clone(t.Data)
-			for i, v := range t.Data {
-				t.Data[i] = safetensors.Half(v)
-			}
-		}
-		h.weights[name] = t
-	}
-	return &h
-}

@@ -98,9 +98,6 @@ func notFinite(v float32) bool { return v-v != 0 }
 
 func (n *Network) planes() device.Shape { return n.list.Shapes[n.list.Outputs[0].Value] }
 
-// FLOPs are those of one image, by definition: two for each multiply-add.
-func (n *Network) FLOPs() int64 { return n.list.FLOPs() }
-
 // Fits says why images of a shape cannot be mapped, if they cannot.
 func (n *Network) Fits(s device.Shape) error {
 	if s.C != n.Input.C && s.C != 1 {

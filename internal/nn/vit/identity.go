@@ -29,7 +29,7 @@ func (m *Model) Settings() string {
 }
 
 // CheckSettings names the first setting that differs from those that a run recorded. It accepts any
-// for "", since releases up to 0.5.0 recorded only the hash.
+// for "", since a stored run may have only the hash.
 func (m *Model) CheckSettings(recorded string) error {
 	if m == nil || recorded == "" {
 		return nil

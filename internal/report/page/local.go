@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/network/loopback"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -32,11 +31,6 @@ type Local struct {
 
 // lastLook is how long a run that is over waits for the browsers that are to show its last page.
 const lastLook = 3 * time.Second
-
-// OpenLocal serves the page of a run at a loopback address.
-func OpenLocal(address string, spec *config.RunSpec, folder string, testMode bool) (*Local, error) {
-	return Serve(address, TrackRun(spec, folder, testMode))
-}
 
 // Serve serves the page of what a tracker follows.
 func Serve(address string, t *Tracker) (*Local, error) {

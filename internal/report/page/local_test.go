@@ -32,7 +32,7 @@ func openLocal(t *testing.T, files map[string]string) *Local {
 		must(t, os.MkdirAll(filepath.Dir(path), 0o755))
 		must(t, os.WriteFile(path, []byte(content), 0o600))
 	}
-	l, err := OpenLocal(anywhere, &config.RunSpec{Name: "tiny", Privacy: config.Privacy{Epsilon: 10, Delta: 1e-5}}, folder, false)
+	l, err := Serve(anywhere, TrackRun(&config.RunSpec{Name: "tiny", Privacy: config.Privacy{Epsilon: 10, Delta: 1e-5}}, folder, false))
 	must(t, err)
 	return l
 }

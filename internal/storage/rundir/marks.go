@@ -35,7 +35,7 @@ type Identity struct {
 	// Base names the base that the run began with; empty in runs that began before this was
 	// written.
 	Base string `json:"base,omitempty"`
-	// EncoderSettings are the encoder's configuration and pixel statistics; empty in runs that a release up to 0.5.0 began.
+	// EncoderSettings are the encoder's configuration and pixel statistics; a stored run may lack them.
 	EncoderSettings string `json:"encoder_settings,omitempty"`
 	// Kinds are those of the devices that the run began on, ascending; none in such runs.
 	Kinds []string `json:"kinds,omitempty"`
@@ -44,10 +44,10 @@ type Identity struct {
 	// Contributions is the internal/task.Version that the run was computed with last; 0 in such
 	// runs.
 	Contributions int `json:"contributions,omitempty"`
-	// Headroom says that the run's grids have headroom and that its score counts by class. Runs
-	// that a release up to 0.3.0 began have neither.
+	// Headroom says that the run's grids have headroom and that its score counts by class. A stored
+	// run may have neither.
 	Headroom bool `json:"headroom,omitempty"`
-	// UnitCoins says that the run has a guide, which selects units by all their images. Runs that a release up to 0.5.0 began lack it.
+	// UnitCoins says that the run has a guide, which selects units by all their images.
 	UnitCoins bool `json:"unit_coins,omitempty"`
 }
 
@@ -58,7 +58,7 @@ type Timings struct {
 	// Partial are stages of which Seconds lacks a part: it is being measured, or was when
 	// the process was killed.
 	Partial map[string]bool `json:"partial,omitempty"`
-	// Began is zero in runs that a release up to 0.4.0 began. Term is raft's at that time, on a cluster.
+	// Began may be zero in a stored run. Term is raft's at that time, on a cluster.
 	Began   time.Time `json:"began,omitzero"`
 	Term    uint64    `json:"term,omitempty"`
 	Resumed int       `json:"resumed,omitempty"`

@@ -3,6 +3,7 @@ package distill
 import (
 	"bytes"
 	"math"
+	"os"
 	"slices"
 	"testing"
 
@@ -98,11 +99,14 @@ func blocks(t *testing.T, n int) *dataset.Memory {
 
 // From a grey start, a picture's features turn to its motif's, and its bytes depend on no other.
 func TestPicturesHaveTheirMotifsFeatures(t *testing.T) {
-	n, err := encoder.Load("../../nn/encoder/testdata/resnet18", 32)
+	stored, err := os.ReadFile("testdata/encoder.safetensors") // a random ResNet's first stage, whitened on silhouettes
 	must(t, err)
-	n, err = n.Cut(1)
+	e, err := encoder.Parse(stored)
 	must(t, err)
-	e, vectors, err := encoder.Fit(t.Context(), cpu.New(), 2, n, blocks(t, 300))
+	mapper, err := e.On(cpu.New(), 2)
+	must(t, err)
+	originals := blocks(t, 18)
+	vectors, err := mapper.Features(t.Context(), originals, encoder.All(originals))
 	must(t, err)
 	direction := func(v []float32) []float32 {
 		for i, e := range emphasis(len(v)) {
@@ -129,8 +133,6 @@ func TestPicturesHaveTheirMotifsFeatures(t *testing.T) {
 		t.Error("an image depends on its company, or is not varied")
 	}
 	painted, err := dataset.NewMemory(3, 16, 16, []string{"a"}, slices.Concat(images...), make([]uint16, len(images)))
-	must(t, err)
-	mapper, err := e.On(cpu.New(), 2)
 	must(t, err)
 	features, err := mapper.Features(t.Context(), painted, encoder.All(painted))
 	must(t, err)

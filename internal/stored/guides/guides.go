@@ -59,7 +59,7 @@ func convert(stored []byte) (converted map[string]any, components int, _ error) 
 // Link steers by a guide of these formats.
 type Link struct {
 	guide.Link
-	stored     json.RawMessage  // the file's own settings
+	Stored     json.RawMessage  // the file's own settings
 	components map[string]Means // by the prefix of their kind of statistics; empty where each class has one mean
 }
 
@@ -69,8 +69,8 @@ func Read(content []byte) (Link, error) {
 	if err != nil {
 		return Link{}, err
 	}
-	l := Link{stored: []byte(metadata[sampler.KeySettings]), components: map[string]Means{}}
-	converted, n, err := convert(l.stored)
+	l := Link{Stored: []byte(metadata[sampler.KeySettings]), components: map[string]Means{}}
+	converted, n, err := convert(l.Stored)
 	if err != nil {
 		return Link{}, err
 	}
@@ -112,6 +112,6 @@ func describe(content []byte) (string, error) {
 // Export implements sampler.Exporter. The pipeline gets the stored file, and so its stored settings.
 func (l Link) Export(g *sampler.Generator) sampler.Export {
 	e := l.Link.Export(g)
-	e.Settings["guide"] = l.stored
+	e.Settings["guide"] = l.Stored
 	return e
 }

@@ -36,7 +36,7 @@ def names_of(labels: Any) -> list[Any]:
 def of(rows: list[Any], names: list[Any], classes: Classes, units: Sequence[Any], earlier: bool = False) -> LabelTable | None:
     """The table of each image's labels, whose columns may have names. None if each image has just a class.
 
-    earlier gives the table of release 0.6.0, for a run that began with it.
+    earlier gives the table without the checks for regions and tuples, for a stored run that began with it.
     """
     if not earlier:
         rows = [list(row) if isinstance(row, tuple) else row for row in rows]

@@ -13,7 +13,7 @@ import (
 
 const maxGain = 10
 
-// limit bounds the brightness.
+// limit returns the bound of the brightness.
 func (s Spec) limit() float32 {
 	if s.Latent {
 		return math.MaxFloat32
@@ -21,13 +21,13 @@ func (s Spec) limit() float32 {
 	return 1
 }
 
-// stretchOf is component k's gain and offset for each quantile.
+// stretchOf returns component k's gain and offset for each quantile of the palette.
 func (m *Mixture) stretchOf(k int) (gains, offsets []float32) {
 	n := m.quantiles()
 	return m.stretch[2*k*n:][:n], m.stretch[(2*k+1)*n:][:n]
 }
 
-// findStretch fits component k's, once it has its covariance.
+// findStretch fits component k's gains and offsets. It needs the component's covariance.
 func (m *Mixture) findStretch(k int) {
 	gains, offsets := m.stretchOf(k)
 	if linalg.Fill(gains, 1); m.Latent {
@@ -51,8 +51,8 @@ func (m *Mixture) bound(palette []float32, k int) {
 	slices.Sort(palette[:len(gains)]) // nor does a Gaussian know that quantiles rise
 }
 
-// uncensor returns the gain on a deviation, and the centre, of the Gaussian that has this mean and
-// deviation when it is clamped to ±1, or comes nearest.
+// uncensor returns the Gaussian that has the given mean and deviation once it is clamped to ±1, or comes nearest: its
+// deviation as a multiple of the given one, and its centre.
 func uncensor(mean, deviation float32) (gain, centre float32) {
 	gain = bisect(1, maxGain, func(gain float32) bool {
 		width := float32(gain * deviation)
@@ -94,7 +94,7 @@ var gridWeights = func() (weights [gridPoints]float32) {
 	return weights
 }()
 
-// censoredMoments are those of a Gaussian that is clamped to ±1.
+// censoredMoments returns the mean and variance of a Gaussian that is clamped to ±1.
 func censoredMoments(centre, deviation float32) (mean, variance float32) {
 	pivot := min(max(centre, -1), 1) // keeps a small variance from cancelling
 	for i, w := range gridWeights {

@@ -17,12 +17,12 @@ type Cache struct {
 	features [][]float32 // by image
 }
 
-// NewCache serves a mixture and so many images.
+// NewCache returns a cache of the features of so many images.
 func NewCache(m *Mixture, images int) *Cache {
 	return &Cache{mixture: m, features: make([][]float32, min(images, maxCacheBytes/(4*m.features())))}
 }
 
-// SetState sets the mixture's.
+// SetState sets the state of the cache's mixture.
 func (c *Cache) SetState(state []byte) error {
 	m := c.mixture
 	err := m.SetState(state)

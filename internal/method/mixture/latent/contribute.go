@@ -21,8 +21,8 @@ const (
 	momentStage                 // each component's second moments within the directions
 )
 
-// stage is that of a round. Without k-means more rounds are left for the second moments. Rotated
-// images need one more for their means.
+// stage returns the stage of a round. Without k-means, more rounds are left for the second moments. Rotated images need
+// one more for their means.
 func (m *Mixture) stage(round int) stage {
 	last := [...]int{colourStage: 0, classStage: 1, scaleStage: 2, directionStage: 3, clusterStage: 7}
 	if m.Components == 1 {
@@ -56,7 +56,7 @@ const (
 	biasCoordinate = 0.4
 )
 
-// Dim is the number of coordinates of a round's sum.
+// Dim returns the number of coordinates of a round's sum.
 func (s Spec) Dim() int {
 	return max(linalg.Triangle(s.features()), s.total()*max(s.residualBlock(), s.momentBlock()))
 }
@@ -84,7 +84,7 @@ func (m *Mixture) observe(values []float32, class int) (o observation) {
 	return o
 }
 
-// add is Contribute, and leaves the observation as it is.
+// add adds an observation's part of the next round to dst. It does not change the observation.
 func (m *Mixture) add(dst *clip.Vector, o observation, class int) {
 	features, stage, k := o.features, m.stage(int(m.round[0])), class*m.Components
 	if stage >= clusterStage {
@@ -147,7 +147,7 @@ func (m *Mixture) addColours(dst, coefficients []float32) {
 	}
 }
 
-// residual is the difference of features from component k's mean, over their scales; it is about 1 long.
+// residual returns the difference of features from component k's mean, divided by their scales. Its norm is about 1.
 func (m *Mixture) residual(features []float32, k int) []float32 {
 	r := make([]float32, len(features))
 	for j, mean := range m.mean(k) {
@@ -163,7 +163,7 @@ func (m *Mixture) move(features, residual []float32) {
 	}
 }
 
-// project is where features lie along the directions.
+// project returns the coordinates of features along the principal directions.
 func (m *Mixture) project(features []float32) []float32 {
 	scaled := make([]float32, len(features))
 	for j, v := range features {
@@ -172,7 +172,7 @@ func (m *Mixture) project(features []float32) []float32 {
 	return linalg.Combine(m.basis, scaled)
 }
 
-// nearest is the component of a class that features belong to.
+// nearest returns the component of a class that is nearest to the features.
 func (m *Mixture) nearest(features []float32, class int) int {
 	x, first := m.project(features), class*m.Components
 	best, least := first, float32(math.Inf(1))

@@ -20,7 +20,7 @@ const (
 	outline  = 3    // a difference of more amplitudes than this is one, and smoothing spares it
 )
 
-// cellsAt is the side of the grid at a level: 0 is the full resolution, 1 half of it.
+// cellsAt returns the side of the grid at a level: 0 is the full resolution, and 1 half of it.
 func (s Spec) cellsAt(level int) int { return max(s.Cells>>level, 1) }
 
 func (s Spec) edgeFeatures() int {
@@ -61,15 +61,15 @@ func newGrid(h, w, cells int) *grid {
 // flat says that the plane has no square of four pixels.
 func (g *grid) flat() bool { return g.h < 2 || g.w < 2 }
 
-// features is the number of amplitudes.
+// features returns the number of amplitudes.
 func (g *grid) features() int { return orientations * g.cells * g.cells }
 
-// pairs are the offsets of the two pixels of each orientation, within a square of four.
+// pairs returns, for each orientation, the offsets of its two pixels within a square of four.
 func (g *grid) pairs() [orientations][2]int {
 	return [...][2]int{{g.w + 1, g.w}, {g.w + 1, 1}, {g.w + 1, 0}, {g.w, 1}}
 }
 
-// differences writes those of a plane to dst, by orientation.
+// differences writes the differences of a plane's neighbouring pixels to dst, by orientation.
 func (g *grid) differences(dst, plane []float32) {
 	n := (g.h - 1) * g.w
 	for o, pair := range g.pairs() {

@@ -33,7 +33,7 @@ func (s Spec) features() (n int) {
 	return n
 }
 
-// group is a part of features, or of anything that has a value for each.
+// group returns group g of the features, or of any slice that has a value for each feature.
 func (s Spec) group(features []float32, g int) []float32 {
 	sizes := s.groupSizes()
 	for _, size := range sizes[:g] {

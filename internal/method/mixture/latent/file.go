@@ -17,7 +17,7 @@ const (
 	format    = "3"
 )
 
-// tensors are what Sample reads, in the mixture's own memory.
+// tensors returns the tensors that Sample reads. They share the mixture's memory.
 func (m *Mixture) tensors() []safetensors.Tensor {
 	c, k, f, d := m.Classes, m.Components, m.features(), m.Directions
 	return []safetensors.Tensor{
@@ -33,7 +33,7 @@ func (m *Mixture) tensors() []safetensors.Tensor {
 	}
 }
 
-// tables follow from the spec. They spare other programs the rules that make them.
+// tables returns tensors that follow from the spec, so that other programs need not derive them.
 func (m *Mixture) tables() []safetensors.Tensor {
 	low := make([]float32, len(m.low))
 	for j, i := range m.low {

@@ -93,10 +93,10 @@ func (s Spec) Validate() error {
 	return nil
 }
 
-// total is the number of components of all classes.
+// total returns the number of components of all classes.
 func (s Spec) total() int { return s.Classes * s.Components }
 
-// Mixture is one under way or, after Rounds updates, fitted.
+// A Mixture is being fitted, and is complete after Rounds updates.
 type Mixture struct {
 	Spec
 	*spectrum
@@ -169,7 +169,7 @@ func (m *Mixture) factor(k int) []float32 {
 	return m.factors[k*m.Directions*m.Directions:][:m.Directions*m.Directions]
 }
 
-// State is all that the next round depends on.
+// State returns all that the next round depends on.
 func (m *Mixture) State() []byte { return floatbits.Append(nil, m.state) }
 
 // SetState is the inverse of State.

@@ -19,11 +19,12 @@ const (
 	mosaicSpread     = 0.25 // is left of a whole mosaic's Spread: more noise would bend its edges
 )
 
-// rectilinearityUnit turns it into a feature, whose noise is then small beside these limits.
+// rectilinearityUnit returns the factor that turns a rectilinearity into a feature whose noise is small beside its
+// limits.
 func (s Spec) rectilinearityUnit() float32 { return 3 * s.axisUnit() }
 
-// rectilinearity is the length of the mean of exp(4iθ) over a square plane's gradients, weighted by their
-// squares: 1 if all edges are parallel or at right angles. Scharr's operator favours no angle.
+// rectilinearity returns |Σ g²·exp(4iθ)| / Σ g² over a square plane's gradients of length g and angle θ. It is 1 if
+// all edges are parallel or at right angles. It uses Scharr's operator, which favours no angle.
 func rectilinearity(plane []float32, side int) float32 {
 	var cos4, sin4 float32
 	total := float32(1e-9)

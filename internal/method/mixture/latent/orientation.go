@@ -62,7 +62,7 @@ func (m *Mixture) isotropic() bool {
 	return layoutChange < maxLayoutChange*variance && edgeChange < maxEdgeChange
 }
 
-// rotation is the map that turns the vertical into the direction (x, y), which need not be of unit length.
+// rotation returns the map that turns the vertical into the direction (x, y), which need not be of unit length.
 func rotation(x, y float32) pose.Affine {
 	length := linalg.Sqrt(float32(x*x) + float32(y*y))
 	if !(length > 0) {
@@ -111,8 +111,8 @@ func (m *Mixture) orientedFeatures(planes, coefficients []float32) (layout, edge
 	return append(m.lowest(m.dct.Apply(turned)), placement[:]...), m.edgesAtLevel(turned, m.edges.appendFeatures(nil, planes[:m.area()]))
 }
 
-// edgesAtLevel returns the edge amplitudes of rotated planes, with the mean of those from before at
-// each resolution, since interpolation blurs.
+// edgesAtLevel returns the edge amplitudes of rotated planes. Interpolation blurs, so at each resolution they get the
+// mean of the amplitudes from before the rotation.
 func (m *Mixture) edgesAtLevel(turned, before []float32) []float32 {
 	edges, fine := m.edges.appendFeatures(nil, turned[:m.area()]), m.edges.fine.features()
 	for _, part := range [][2]int{{0, fine}, {fine, len(edges)}} {
@@ -138,7 +138,8 @@ func (m *Mixture) outlined(features, palette []float32, random *draws.Stream) []
 	return coefficients
 }
 
-// drawRotation draws one for component k: along the axes or the diagonals as often as its images are, else at any angle.
+// drawRotation draws a rotation for component k: along the axes or the diagonals as often as its images are, and else
+// at any angle.
 func (m *Mixture) drawRotation(k int, random *draws.Stream) pose.Affine {
 	z, axial := normals(random, 4), axisGain*m.mean(k)[m.Frequencies]/m.axisUnit()
 	x, y := z[0], z[1]

@@ -35,7 +35,7 @@ type mixturePhase struct {
 // and little else.
 const minBatch, maxBatch = 10_000, 100_000
 
-// design is the mixture and its mechanism for rounds of so many units, which cost epsilon in all.
+// design returns the mixture and its mechanism for rounds of so many units, which cost epsilon in all.
 func design(r *phase.Run, epsilon float64, batch int) (spec Spec, m plan.Mechanism, err error) {
 	q := float64(batch) / float64(r.Spec.Nominal())
 	z, err := account.Calibrate(epsilon, r.Spec.Privacy.Delta, q, Rounds+phase.SmallReserve, nil, r.Adjacency())
@@ -55,7 +55,7 @@ func design(r *phase.Run, epsilon float64, batch int) (spec Spec, m plan.Mechani
 	return spec, m, err
 }
 
-// largestDesign is that of the largest batch that has one.
+// largestDesign returns the design of the largest batch for which there is one.
 func largestDesign(r *phase.Run, epsilon float64) (Spec, plan.Mechanism, error) {
 	batch := min(r.Spec.Nominal(), maxBatch)
 	spec, m, err := design(r, epsilon, batch)

@@ -19,7 +19,7 @@ func (m *Mixture) template(class int) []float32 {
 	return m.templates[class*pose.ThumbnailArea:][:pose.ThumbnailArea]
 }
 
-// findTemplates takes them from the classes' means.
+// findTemplates computes each class's template from its mean.
 func (m *Mixture) findTemplates() {
 	for class := range m.Classes {
 		brightness := m.idct.Apply(m.scatter(m.mean(class * m.Components))[:m.area()])
@@ -61,7 +61,8 @@ func (m *Mixture) register(planes []float32, class int) (a pose.Affine, explaine
 // poseUnit turns a pose into features. It is about the distance that an object's pixels would move by.
 func (s Spec) poseUnit() float32 { return 2 * linalg.Sqrt(float32(s.area())) }
 
-// layoutOf returns the lowest frequencies of planes, which have these coefficients, after a warps them, and a.
+// layoutOf returns the lowest frequencies of the planes after the warp a, and a itself, as features. coefficients are
+// the DCT of the planes before the warp.
 func (m *Mixture) layoutOf(planes, coefficients []float32, a pose.Affine) []float32 {
 	if a != (pose.Affine{}) {
 		coefficients = m.dct.Apply(warped(a, planes, m.Shape[1], m.Shape[2]))

@@ -7,8 +7,8 @@ import (
 	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
-// principal is eigen for the largest count eigenvalues, by subspace iteration. None may lie far below
-// -floor. It is exact where they stand out, and as good as any among those that do not.
+// principal returns the largest count eigenvalues of a matrix and their vectors, by subspace iteration. No eigenvalue
+// may lie far below -floor. The result is exact where eigenvalues stand out, and any basis among those that do not.
 func principal(matrix []float32, n, count int, floor float32) (values, vectors []float32) {
 	const iterations, spare = 24, 16
 	rank := min(count+spare, n)

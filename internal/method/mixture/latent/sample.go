@@ -20,7 +20,7 @@ type Start struct {
 // The steps toward its edge amplitudes that a start takes, and each of the network's estimates.
 const startSteps, guideSteps = 16, 2
 
-// Sample draws one of a class from a fitted mixture.
+// Sample draws a start of a class from a fitted mixture.
 func (m *Mixture) Sample(class int, random *draws.Stream) Start {
 	k := class * m.Components
 	for u := float32(random.Float64()); k < (class+1)*m.Components-1; k++ {

@@ -64,7 +64,7 @@ func newSpectrum(s Spec) *spectrum {
 	return p
 }
 
-// power is the mean square of a band's coefficients, 0 where small images leave it empty.
+// power returns the mean square of a band's coefficients, or 0 where small images leave the band empty.
 func power(coefficients []float32, band []int) (sum float32) {
 	for _, i := range band {
 		sum += float32(coefficients[i] * coefficients[i])

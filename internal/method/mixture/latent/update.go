@@ -60,7 +60,7 @@ func (m *Mixture) Update(round int, sum []float32) error {
 	return nil
 }
 
-// repeats is the number of rounds that a round's stage has had up to it.
+// repeats returns how many rounds a round's stage has had up to that round.
 func (m *Mixture) repeats(round int) int {
 	n := 1
 	for n <= round && m.stage(round-n) == m.stage(round) {
@@ -84,10 +84,10 @@ func (m *Mixture) endStage(round int) {
 	clear(m.pending)
 }
 
-// MinUnits is the size below which a component is lost in noise of sigma: three deviations of its count.
+// MinUnits returns the size below which a component is lost in noise of sigma: three deviations of its count.
 func MinUnits(sigma float64) float64 { return 3 * sigma / countWeight }
 
-// count is component k's, kept from values that noise would blow a mean up by.
+// count returns component k's noised count, bounded below so that dividing by it does not blow up a mean.
 func (m *Mixture) count(k int) float32 {
 	return max(m.weights[k], float32(MinUnits(float64(m.sigma))), 1)
 }
@@ -141,7 +141,7 @@ func (m *Mixture) findColours(sum []float32) {
 	linalg.Scale(m.group(m.scales, edgeGroup), 0.7)
 }
 
-// totalCount is that of all classes, before they are split.
+// totalCount returns the noised count of all classes, before they are split.
 func (m *Mixture) totalCount() (count float32) {
 	for k := 0; k < m.total(); k += m.Components {
 		count += m.count(k)
@@ -167,7 +167,7 @@ func (m *Mixture) findScales(sum []float32) {
 	}
 }
 
-// findDirections takes the principal ones, and splits each class along them.
+// findDirections computes the principal directions, and splits each class along them.
 func (m *Mixture) findDirections(sigma float32) {
 	f, d, units := m.features(), m.Directions, m.totalCount()
 	values, vectors := principal(linalg.Unpack(m.pending, f), f, d, sigma*linalg.Sqrt(float32(2*f)))
@@ -197,7 +197,7 @@ func (m *Mixture) split(k, other, round int) {
 	m.move(m.mean(k), linalg.Apply(m.basis, step))
 }
 
-// replaceSmall lets each class's components of under a quarter of their share split the largest.
+// replaceSmall replaces each component with under a quarter of its fair share by a split of its class's largest.
 func (m *Mixture) replaceSmall(round int) {
 	for first := 0; first < m.total(); first += m.Components {
 		counts := m.weights[first:][:m.Components]

@@ -7,8 +7,8 @@ import (
 	"github.com/dploda/dploda/internal/phase"
 )
 
-// selectionByFirstImage is that of releases up to 0.5.0. It takes a thinned batch for whole.
-// A direct classifier needs it on a cluster that is being upgraded.
+// selectionByFirstImage returns the selection of a stopped direct run whose identity has no unit coins. It chooses
+// units by the hash of their first image, and does not scale a thinned batch.
 func (p *guide) selectionByFirstImage(m *model, whole plan.Mechanism) selection {
 	every := max(1, int(p.stepSignal(whole)/(uncachedSignal/2)))
 	if m.Slow {
