@@ -138,7 +138,7 @@ func TestPicturesHaveTheirMotifsFeatures(t *testing.T) {
 	must(t, err)
 	for i, f := range features {
 		f = direction(f)
-		if own, other := dot(f, vectors[i]), dot(f, vectors[(i+1)%len(requests)]); own < 0.4 || other > 0.3 { // by chance it is within ±0.3
+		if own, other := dot(f, vectors[i]), dot(f, vectors[(i+1)%len(requests)]); own < 0.8 || own <= other {
 			t.Errorf("picture %d has a cosine of %.2f with its motif, and %.2f with another", i, own, other)
 		}
 	}
