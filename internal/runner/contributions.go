@@ -32,15 +32,15 @@ func followJob(r *runplan.Plan, j crew.Job) {
 	r.Mechanisms, r.SelectByFirstImage = j.Mechanisms, j.Contributions != unitCoinsVersion
 }
 
-// unitCoinsVersion is the version of such a run's contributions, which workers up to 0.5.0 refuse.
+// unitCoinsVersion is the version of such a run's contributions.
 const unitCoinsVersion = task.Version + 2
 
 func countsByClass(mechanisms []plan.Mechanism) bool {
 	return slices.ContainsFunc(mechanisms, func(m plan.Mechanism) bool { return m.Phase == domain.PhaseScore && m.Dim > task.ScoreDim })
 }
 
-// contributionVersion is the version that a job demands of its workers. Those of releases up to
-// 0.3.0 would count only the totals of a score by class, so they must refuse such a job.
+// contributionVersion is the version that a job demands of its workers. One that
+// would count only the totals of a score by class must refuse such a job.
 func contributionVersion(mechanisms []plan.Mechanism, unitCoins bool) int {
 	if unitCoins {
 		return unitCoinsVersion

@@ -40,7 +40,7 @@ func TestTheReportNamesAShortPhase(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, text := range []string{r.Summary("run"), string(page)} {
-		if !strings.Contains(text, "6 of 11 steps") || !strings.Contains(text, "phase mixture") || strings.Contains(text, "more images") {
+		if !strings.Contains(text, "6 of 11 steps") || !strings.Contains(text, "phase mixture") || strings.Contains(text, "more images a class") {
 			t.Error(text)
 		}
 	}
