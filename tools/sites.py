@@ -90,7 +90,10 @@ def run_jointly(program: str, row: Row, sizes: dict[pathlib.Path, int]) -> None:
     host, *guests = sizes
 
     def propose(verb: str, site: pathlib.Path, *flags: object) -> "subprocess.Popen[str]":
-        return start(program, site, "sites", verb, "pictures", "--site", site.name, "--nominal-size", sizes[site], "--json", *class_flags(site), *flags)
+        classes = class_flags(site)
+        apart = ["--map={0}={0}".format(flag.partition("=")[2]) for flag in classes]  # two slides may share no class
+        return start(program, site, "sites", verb, "pictures", "--site", site.name, "--nominal-size", sizes[site], "--json",
+                     *classes, *apart, *flags)
 
     relay = start(program, host, "relay", "--listen", "127.0.0.1:0")
     try:

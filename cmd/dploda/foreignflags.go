@@ -16,6 +16,7 @@ var lenders = map[string][]string{
 	"coordinator": {"run", "init"}, "worker": {"init"},
 	"cluster start": {"coordinator", "worker", "run", "init"}, "cluster join": {"coordinator", "worker", "run", "init"},
 	"sites host": {"init", "submit"}, "sites join": {"sites host", "init", "submit"}, "sites approve": {"domain register"},
+	"sites rename": {"sites host"},
 }
 
 var (

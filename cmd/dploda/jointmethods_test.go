@@ -38,7 +38,7 @@ func labelledPatients(h hospital) []string {
 	h.write([]byte(table), "cells", "labels.csv")
 	flags := []string{"--table", "labels.csv", "--unit-column", "patient", "--label", "type", "--label", "organ"}
 	if h.name == "south" {
-		return append(flags, "--label", "smoker")
+		return append(flags, "--label", "smoker", "--map", "liver=liver")
 	}
 	return append(flags, shortRun...)
 }
@@ -58,7 +58,7 @@ func maskedImages(h hospital) []string {
 		h.write(read(h.t, h.path("drawn", "platelet", name)), "cells", "images", name)
 	}
 	if h.name == "south" {
-		return []string{"--kind", "tool=255"}
+		return []string{"--kind", "tool=255", "--map", "tool=tool"}
 	}
 	return append([]string{"--kind", "polyp=255"}, shortRun...)
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"github.com/dploda/dploda/internal/network/outbound"
 	"github.com/dploda/dploda/internal/sites"
 	"github.com/dploda/dploda/internal/sites/transport"
 	"github.com/dploda/dploda/internal/testkit/testtier"
@@ -64,7 +65,7 @@ func (m meter) Receive(in sites.Message) []sites.Message {
 }
 
 // addAtRelay has k simulated sites add vectors up, and returns the bytes of a site's messages in both directions.
-func addAtRelay(t *testing.T, address string, k, dim, rounds int, options ...nats.Option) int64 {
+func addAtRelay(t *testing.T, address string, k, dim, rounds int) int64 {
 	t.Helper()
 	roster, secret := sites.Roster{Run: [16]byte{byte(k)}}, func(site int) [32]byte { return [32]byte{1, byte(site)} }
 	for i := range k {
@@ -80,7 +81,7 @@ func addAtRelay(t *testing.T, address string, k, dim, rounds int, options ...nat
 			t.Fatal(err)
 		}
 		all.Go(func() {
-			conn := &metered{Conn: transport.Conn{Address: address, Options: options}, bytes: &bytes}
+			conn := &metered{Conn: transport.Conn{Address: address}, bytes: &bytes}
 			defer conn.Close()
 			link, why := &sites.Link{Member: member, Transport: conn}, ""
 			sent := func(at sites.Position) (sites.Round, []int32) {
@@ -118,7 +119,8 @@ func TestARelayWithACertificateAndALogin(t *testing.T) {
 	t.Setenv(transport.LoginVariable, "sesame")
 	p, address := relayProcess(t, "--listen", "127.0.0.1:0", "--tls-cert", certificate, "--tls-key", keyFile)
 	trust, login := nats.RootCAs(certificate), nats.Token("sesame")
-	addAtRelay(t, address, 3, 10000, 2, trust, login)
+	t.Setenv(outbound.BundleVariable, certificate)
+	addAtRelay(t, address, 3, 10000, 2)
 	for name, try := range map[string]func() (*nats.Conn, error){
 		"without the login":       func() (*nats.Conn, error) { return nats.Connect(address, trust) },
 		"without the certificate": func() (*nats.Conn, error) { return nats.Connect(address, login) },

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,12 +15,19 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/setup/agreement"
+	"github.com/dploda/dploda/internal/sites/keystore"
+	"github.com/dploda/dploda/internal/sites/lobby"
+	"github.com/dploda/dploda/internal/sites/transport"
 	"github.com/dploda/dploda/internal/statedir"
-	"github.com/dploda/dploda/internal/storage/disk"
 )
 
+type approveFlags struct {
+	siteFlags
+	epsilon, delta float64 // of the site's own budget; 0: not stated
+}
+
 func newSitesApprove() *cobra.Command {
-	var f siteFlags
+	var f approveFlags
 	cmd := &cobra.Command{
 		Use:   "approve CONFIG [CODE]",
 		Short: "Show a joint run, and approve it by the code that the other sites have",
@@ -28,8 +36,11 @@ and the code of the agreement. The code is a hash of the sites' keys, the settin
 mechanisms, as this site's own program derives them.
 
 Hear the code from each other site, by another channel than the relay. Given that code, approve
-writes it into the config as sites.approved, without which no run begins. It also registers the
-site's data domain with the run's budget, unless the domain has one.`,
+writes it into the config as sites.approved, without which no run begins.
+
+The site's budget is its own. If its data domain is not registered, approve registers it with
+--epsilon and --delta, and refuses a run that needs more. Without these it approves at most what init
+would spend unasked, ε 8 at δ 1e-5, and registers no more than the run needs.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return oneArg("the config that 'dploda sites host' or 'join' wrote")(cmd, args)
@@ -49,14 +60,19 @@ site's data domain with the run's budget, unless the domain has one.`,
 			case len(args) == 1 && a.Approved:
 				return f.show(cmd, a, a.Text())
 			case len(args) == 1:
-				return f.show(cmd, a, a.Text()+compareCodes(cmd, args[0]))
-			case plainCode(strings.Join(args[1:], "")) != plainCode(a.Code):
-				return fmt.Errorf("that is not the code of this site's agreement, %s: unless it was misheard, the sites have different keys or settings, and somebody may stand between them. Nothing is approved", a.Code)
+				return f.show(cmd, a, a.Text()+compareCodes(cmd, args[0], spec.Sites))
+			}
+			if err := compareCode(strings.Join(args[1:], ""), a.Code); err != nil {
+				return fmt.Errorf("%w. Nothing is approved", err)
 			}
 			return f.approve(cmd, args[0], spec, a)
 		},
 	}
 	f.registerBoth(cmd)
+	cmd.Flags().Float64Var(&f.epsilon, "epsilon", 0, "this site's budget for all runs on these images "+
+		"(default: the run's, if that is at most 8 or this site's own choice)")
+	cmd.Flags().Float64Var(&f.delta, "delta", 0, "δ of that budget "+
+		"(default: the run's, if that is at most 1e-5 or this site's own choice)")
 	return cmd
 }
 
@@ -71,15 +87,57 @@ func loadJoint(path string) (*config.RunSpec, error) {
 	return spec, nil
 }
 
-// plainCode reads the digits that base32 lacks as the letters that they look like.
+// plainCode drops a code's hyphens, and reads the digits that base32 lacks as the letters that they look like.
 func plainCode(code string) string {
-	return strings.NewReplacer("-", "", " ", "", "0", "O", "1", "I", "8", "B").Replace(strings.ToUpper(code))
+	plain := strings.NewReplacer("-", "", ".", "", ",", "", "0", "O", "1", "I", "8", "B")
+	return plain.Replace(strings.ToUpper(lobby.Retype(code)))
 }
 
-func (f *siteFlags) approve(cmd *cobra.Command, path string, spec *config.RunSpec, a *agreement.Agreement) error {
+var base32Text = regexp.MustCompile(`^[A-Z2-7]*$`)
+
+// compareCode tells a code that was copied badly from that of another agreement, which alone is a reason for alarm.
+func compareCode(heard, own string) error {
+	switch given, want := plainCode(heard), plainCode(own); {
+	case given == want:
+		return nil
+	case !base32Text.MatchString(given):
+		return fmt.Errorf("%q is not the code: it has a character that no code has, so type it again", heard)
+	case len(given) != len(want):
+		return fmt.Errorf("that is not the code: it has %d characters beside its hyphens, and a code has %d",
+			len(given), len(want))
+	}
+	return fmt.Errorf("that is not the code of this site's agreement, %s: unless it was misheard, the sites have "+
+		"different keys or settings, and somebody may stand between them", own)
+}
+
+// What a site spends unasked, as with init.
+const usualEpsilon, usualDelta = 8, 1e-5
+
+// budget returns the ε and δ of a new data domain: those that the site has stated, or else the run's. It refuses a
+// run that needs more than the site has stated, or than is usual. A host has stated the run's.
+func (f *approveFlags) budget(spec *config.RunSpec) (epsilon, delta float64, _ error) {
+	run := spec.Privacy
+	for _, b := range []struct {
+		flag, symbol          string
+		needed, stated, usual float64
+	}{{"--epsilon", "ε", run.Epsilon, f.epsilon, usualEpsilon}, {"--delta", "δ", run.Delta, f.delta, usualDelta}} {
+		switch {
+		case b.stated != 0 && !(b.needed <= b.stated):
+			return 0, 0, fmt.Errorf("the run needs %s %g, and this site's %s is %g: ask the host for a run that needs less",
+				b.symbol, b.needed, b.flag, b.stated)
+		case b.stated == 0 && b.needed > b.usual && !spec.Sites.Hosts():
+			return 0, 0, fmt.Errorf("the host has chosen %s %g, which protects less than the usual %g, and this site has "+
+				"stated no budget: give its own with %s, or ask the host for a run that needs less",
+				b.symbol, b.needed, b.usual, b.flag)
+		}
+	}
+	return cmp.Or(f.epsilon, run.Epsilon), cmp.Or(f.delta, run.Delta), nil
+}
+
+func (f *approveFlags) approve(cmd *cobra.Command, path string, spec *config.RunSpec, a *agreement.Agreement) error {
 	done, err := f.ensureDomain(cmd, spec)
 	if err != nil {
-		return err
+		return fmt.Errorf("%w. Nothing is approved", err)
 	}
 	if err := writeApproval(path, a.Code); err != nil {
 		return err
@@ -88,12 +146,24 @@ func (f *siteFlags) approve(cmd *cobra.Command, path string, spec *config.RunSpe
 	next := "run " + terminal.Quote(path) + stateFlag(cmd)
 	if len(f.addresses) > 0 && f.state == "" {
 		next = "submit " + terminal.Quote(path) + " --wait"
+		done += aboutClustersLogin(spec.Sites)
 	}
 	return f.show(cmd, a, fmt.Sprintf("%s%s\nEach site now starts it. Nothing is spent until all have:\n\n  dploda %s\n", a.Text(), done, next))
 }
 
+// aboutClustersLogin says where the coordinators find the relay's login, which a job must not carry into the raft log.
+func aboutClustersLogin(s *config.Sites) string {
+	state, err := statedir.Dir("")
+	store := keystore.Store{State: state, Sites: s}
+	if err != nil || store.Login() == "" {
+		return ""
+	}
+	return fmt.Sprintf("The relay has a login, which is in %s. Every coordinator needs it in %s.\n",
+		store.LoginFile(), transport.LoginVariable)
+}
+
 // ensureDomain registers the run's data domain unless it is there, and says which.
-func (f *siteFlags) ensureDomain(cmd *cobra.Command, spec *config.RunSpec) (string, error) {
+func (f *approveFlags) ensureDomain(cmd *cobra.Command, spec *config.RunSpec) (string, error) {
 	p := spec.Privacy
 	events, where, err := f.readLedger(cmd)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -103,14 +173,23 @@ func (f *siteFlags) ensureDomain(cmd *cobra.Command, spec *config.RunSpec) (stri
 	if err != nil {
 		return "", err
 	}
+	epsilon, delta, refusal := f.budget(spec)
 	if d, ok := known.View().Domain(p.Domain); ok {
+		if refusal != nil && f.epsilon+f.delta != 0 {
+			return "", refusal
+		}
+		f.unused(cmd, "the data domain has its budget, which 'dploda domain revise' changes", "epsilon", "delta")
 		return fmt.Sprintf("The data domain %s in %s keeps its budget of ε %g; 'dploda plan' says whether that allows the run.\n", p.Domain, where, d.Budget.Epsilon()), nil
 	}
-	domain := statedir.DomainSpec{Name: p.Domain, Epsilon: p.Epsilon, Delta: p.Delta, Unit: ledger.UnitImage.String(), Adjacency: p.Adjacency}
+	if refusal != nil {
+		return "", refusal
+	}
+	domain := statedir.DomainSpec{Name: p.Domain, Epsilon: epsilon, Delta: delta, Unit: ledger.UnitImage.String(), Adjacency: p.Adjacency}
 	if spec.Data.Grouped() {
 		domain.Unit = ledger.UnitGroup.String()
 	}
-	done := fmt.Sprintf("The data domain %s is now registered in %s. This run takes all of its budget.\n", p.Domain, where)
+	done := fmt.Sprintf("The data domain %s is now registered in %s, with a budget of ε %g, of which this run needs %g.\n",
+		p.Domain, where, epsilon, p.Epsilon)
 	if warning := f.aboutOtherDomains(cmd, p.Domain); warning != "" {
 		done += warning + "\n"
 	}
@@ -129,13 +208,9 @@ func writeApproval(path, code string) error {
 	if err != nil {
 		return err
 	}
-	info, err := os.Stat(path)
-	if err != nil {
-		return err
-	}
 	text = selfLine.ReplaceAll(approvalLine.ReplaceAll(text, nil), []byte("${1}approved: "+code+"\n${0}"))
 	if spec, err := config.ParseRun(path, text, nil); err != nil || spec.Sites.Approved != code {
 		return fmt.Errorf("%s has a form in which the approval cannot be written: set sites.approved to %s yourself", path, code)
 	}
-	return disk.Replace(path, text, info.Mode().Perm())
+	return replaceConfig(path, text)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/setup/draft"
+	"github.com/dploda/dploda/internal/sites/lobby"
 )
 
 // YAML ends a line at a carriage return, and its writer does not.
@@ -27,7 +28,7 @@ privacy: {domain: cells, epsilon: 3, delta: 1e-5}
 		Classes: []string{"cyst", "tumor", "a\nb\nc\r  approved:\r    CODE"},
 	}
 	p := proposing{own: own, draft: new(draft.Draft)}
-	if _, _, err := p.compose(new(cobra.Command), own, section); err == nil || !strings.Contains(err.Error(), "control characters") {
+	if _, err := p.compose(new(cobra.Command), own, &lobby.Merged{Sites: section}); err == nil || !strings.Contains(err.Error(), "control characters") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -1,18 +1,20 @@
 package main
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/setup/agreement"
 	"github.com/dploda/dploda/internal/sites/lobby"
 	"github.com/dploda/dploda/internal/sites/transport"
 )
@@ -40,8 +42,10 @@ size of the images. Nothing is spent, and the sites learn only each other's publ
 	flags := cmd.Flags()
 	flags.IntVar(&f.sites, "sites", 0, "how many sites take part, this one among them")
 	flags.IntVar(&f.trusted, "trusted", 0, "how many of them must add their share of the noise and keep it secret; with 1 each adds the whole noise (default: all but one)")
-	flags.StringVar(&f.Relay, "relay", "", "the `URL` at which all sites reach the relay, such as ws://relay.example:7500")
-	flags.StringVar(&f.token, "invitation", "", "the invitation to a joint run; a host makes a new one without it (default $"+invitationVariable+")")
+	flags.StringVar(&f.relay, "relay", "", "the `URL` at which all sites reach the relay, with the login that it prints, "+
+		"such as ws://LOGIN@relay.example:7500")
+	flags.StringVar(&f.token, "invitation", "", "an earlier invitation, whose guests then need not begin again; "+
+		"without it the host makes a new one (default $"+invitationVariable+")")
 	flags.StringArrayVar(&f.set, "set", nil, "change a joint setting, as `KEY=VALUE`, such as sample.images=5000; may be repeated")
 	watchRepeats(cmd)
 	return cmd
@@ -60,74 +64,111 @@ func (f *hostFlags) host(cmd *cobra.Command, folder string) error {
 	if err := f.begin(cmd); err != nil {
 		return err
 	}
-	if f.Relay == "" {
-		return terminal.Usage(errors.New("say with --relay where all sites reach the relay, such as ws://relay.example:7500; 'dploda relay' starts one"))
+	if f.relay == "" {
+		return terminal.Usage(errors.New("say with --relay where all sites reach the relay, such as " +
+			"ws://LOGIN@relay.example:7500; 'dploda relay' starts one, and prints its address"))
 	}
 	overrides, err := f.overrides()
 	if err != nil {
 		return terminal.Usage(err)
 	}
-	if err := f.survey(cmd, folder, nil); err != nil {
+	var run [16]byte
+	rand.Read(run[:])
+	release, err := f.claimState(run)
+	if err != nil {
 		return err
 	}
-	if f.Invitation.Relay == "" {
-		f.Invitation = lobby.NewInvitation(f.Relay)
+	defer release()
+	if err := f.survey(cmd, folder, run); err != nil {
+		return err
+	}
+	if err := f.showSurvey(cmd); err != nil {
+		return err
+	}
+	if f.invitation.Relay == "" {
 		f.invite(cmd)
 	}
-	conn := &transport.Conn{Address: f.Relay}
+	conn := &transport.Conn{Address: f.relay, Login: f.login}
 	defer conn.Close()
-	h := &lobby.Host{Invitation: f.Invitation, Terms: f.terms(), Transport: conn, Note: f.tell(cmd)}
-	proposals, err := h.Collect(cmd.Context())
+	h := &lobby.Host{Invitation: f.invitation, Terms: f.terms(run), Transport: conn, Note: f.tell(cmd)}
+	c, err := f.negotiate(cmd, h, overrides)
 	if err != nil {
 		return err
 	}
-	offer, agreement, notes, err := f.settle(cmd, h.Terms, proposals, overrides)
-	if err != nil {
+	if err := f.keep(cmd.Context(), c); err != nil {
 		h.Fail(cmd.Context())
 		return err
 	}
-	if err := h.Offer(cmd.Context(), offer); err != nil {
+	if err := h.Conclude(cmd.Context()); err != nil {
 		return err
 	}
-	return f.conclude(cmd, agreement, notes)
+	return f.conclude(cmd, c)
 }
 
-// settle chooses the joint settings, and writes the host's config.
-func (f *hostFlags) settle(cmd *cobra.Command, t lobby.Terms, proposals []lobby.Proposal, overrides config.Lookup) (_ *lobby.Offer, _ *agreement.Agreement, notes []string, _ error) {
-	section, err := f.Section(t, proposals)
-	if err != nil {
-		return nil, nil, nil, err
+// negotiate makes offers until all guests accept one.
+func (f *hostFlags) negotiate(cmd *cobra.Command, h *lobby.Host, overrides config.Lookup) (*composed, error) {
+	for {
+		proposals, err := h.Collect(cmd.Context())
+		if err != nil {
+			return nil, err
+		}
+		settings, c, err := f.settle(cmd, h.Terms, proposals, overrides)
+		if err != nil {
+			h.Fail(cmd.Context())
+			return nil, err
+		}
+		offer := &lobby.Offer{Proposals: proposals, Settings: offered(settings), Code: c.agreement.Code}
+		if accepted, err := h.Offer(cmd.Context(), offer); accepted || err != nil {
+			return c, err
+		}
 	}
-	settings, notes, err := f.draft.Settle(cmd.Context(), section)
+}
+
+// settle chooses the joint settings, and composes the host's config.
+func (f *hostFlags) settle(
+	cmd *cobra.Command, t lobby.Terms, proposals []lobby.Proposal, overrides config.Lookup,
+) (*config.RunSpec, *composed, error) {
+	m, err := f.merge(cmd.Context(), t, proposals)
 	if err != nil {
-		return nil, nil, nil, err
+		return nil, nil, err
+	}
+	settings, notes, err := f.draft.Settle(cmd.Context(), m.Sites, m.Colour())
+	if err != nil {
+		return nil, nil, err
+	}
+	if !cmd.Flags().Changed("name") { // the folder's name is the site's own
+		settings.Name = "joint-" + t.Run[:8]
 	}
 	if settings, err = config.ParseRun("the joint settings", settings.Resolved(), overrides); err != nil {
-		return nil, nil, nil, fmt.Errorf("--set, which works like a variable of the environment, gives no config: %w", err)
+		return nil, nil, fmt.Errorf("--set, which works like a variable of the environment, gives no config: %w", err)
 	}
-	text, agreement, err := f.compose(cmd, settings, section)
+	c, err := f.compose(cmd, settings, m)
 	if err != nil {
-		return nil, nil, nil, err
+		return nil, nil, err
 	}
-	offer := &lobby.Offer{Proposals: proposals, Settings: offered(settings), Code: agreement.Code}
-	return offer, agreement, append(notes, lobby.Differences(section, proposals)...), f.keep(section, text)
+	c.notes = append(notes, c.notes...)
+	return settings, c, nil
 }
 
+// invite makes the invitation, and prints it.
 func (f *hostFlags) invite(cmd *cobra.Command) {
+	if token := os.Getenv(transport.LoginVariable); !strings.Contains(token, ":") { // USER:PASSWORD may be this site's own
+		f.login = cmp.Or(token, f.login)
+	}
+	f.invitation = lobby.NewInvitation(f.relay, f.login)
 	if f.json {
-		(&jsonLines{cmd.ErrOrStderr()}).write(map[string]string{"event": "invitation", "text": f.Invitation.Token()})
+		(&jsonLines{cmd.ErrOrStderr()}).write(map[string]string{"event": "invitation", "text": f.invitation.Token()})
 		return
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "Give each other site this command, and nobody else:\n\n  dploda sites join DIR --site NAME --nominal-size N --invitation %s\n\n", f.Invitation.Token())
+	fmt.Fprintf(cmd.OutOrStdout(), "Give each other site this command, and nobody else:\n\n"+
+		"  dploda sites join DIR --site NAME --nominal-size N --invitation %s\n\n", f.invitation.Token())
 }
 
-func (f *hostFlags) terms() lobby.Terms {
-	var run [16]byte
-	rand.Read(run[:])
-	image, box := f.draft.Image, f.draft.Box
+func (f *hostFlags) terms(run [16]byte) lobby.Terms {
 	t := lobby.Terms{
 		Run: hex.EncodeToString(run[:]), Sites: f.sites, Trusted: f.trusted, Epsilon: f.Epsilon, Method: f.Method,
-		OwnEncoder: f.Encoder != "" && f.EncoderName == "", Channels: image[0], Box: box, Fill: f.Fill, Host: f.Party.Proposal,
+		OwnEncoder: f.Encoder != "" && f.EncoderName == "", Grey: f.Channels == dataset.Grey, Box: f.draft.Box,
+		Host: f.party.Proposal,
 	}
 	if portable(f.own.Base) {
 		t.Base = f.own.Base

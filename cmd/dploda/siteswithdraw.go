@@ -52,7 +52,7 @@ forgets the word: the same command sends it again.`,
 			if err := store.Destroy(); err != nil {
 				return err
 			}
-			conn := &transport.Conn{Address: spec.Sites.Relay}
+			conn := &transport.Conn{Address: spec.Sites.Relay, Login: store.Login()}
 			defer conn.Close()
 			ctx, cancel := context.WithTimeout(cmd.Context(), withdrawTimeout)
 			defer cancel()

@@ -278,8 +278,8 @@ func TestEdits(t *testing.T) {
 		a, b string
 		want int
 	}{{"", "abc", 3}, {"rank", "rank", 0}, {"rnak", "rank", 1}, {"rak", "rank", 1}, {"kitten", "sitting", 3}} {
-		if got := edits(c.a, c.b); got != c.want {
-			t.Errorf("edits(%q, %q) = %d, want %d", c.a, c.b, got, c.want)
+		if got := Edits(c.a, c.b); got != c.want {
+			t.Errorf("Edits(%q, %q) = %d, want %d", c.a, c.b, got, c.want)
 		}
 	}
 }

@@ -5,16 +5,16 @@ package config
 func nearest(key string, names []string) string {
 	best, closest := 3, ""
 	for _, n := range names {
-		if d := edits(key, n); d < best && d < len(n) {
+		if d := Edits(key, n); d < best && d < len(n) {
 			best, closest = d, n
 		}
 	}
 	return closest
 }
 
-// edits is the optimal string alignment distance: insertions, deletions,
+// Edits is the optimal string alignment distance: insertions, deletions,
 // replacements and swaps of neighbours.
-func edits(a, b string) int {
+func Edits(a, b string) int {
 	row := func(n int) []int { return make([]int, n) }
 	before, last, now := row(len(b)+1), row(len(b)+1), row(len(b)+1)
 	for j := range last {

@@ -28,7 +28,8 @@ type Sites struct {
 	Attributes attributes.Columns `yaml:"attributes,omitempty"`
 	// Kinds lists the categories of masks or boxes of all sites together.
 	Kinds []string `yaml:"kinds,omitempty"`
-	// Names lists this site's classes, kinds, labels and values that the joint run calls otherwise. Each has the keys own and joint.
+	// Names lists this site's classes, kinds, labels and values that the joint run calls otherwise. Each has the
+	// keys own, joint and in, which is classes, kinds, labels or "values of COLUMN". Without in, it holds for all of these.
 	Names Names `yaml:"names,omitempty"`
 	// GroupKey is the key by which sites check the relay's totals, encrypted under this site's run secret.
 	GroupKey string `yaml:"group_key"`
@@ -53,6 +54,9 @@ const MaxSites = 64
 func (s *Sites) Index() int {
 	return slices.IndexFunc(s.Roster, func(site Site) bool { return site.Name == s.Self })
 }
+
+// Hosts reports whether this site has proposed the run, and so chosen its budget.
+func (s *Sites) Hosts() bool { return s.Index() == 0 }
 
 // Units is the declared number that all sites train on.
 func (s *Sites) Units() (n int) {

@@ -51,9 +51,10 @@ func (r *run) joint(state string) *sites.Joint {
 	if s == nil {
 		return nil
 	}
-	r.relay = cmp.Or(r.relay, &transport.Conn{Address: s.Relay})
+	store := keystore.Store{State: state, Sites: s}
+	r.relay = cmp.Or(r.relay, &transport.Conn{Address: s.Relay, Login: store.Login(), Unattended: r.opts.Replica != nil})
 	return &sites.Joint{
-		Secret:  keystore.Store{State: state, Sites: s}.Secret,
+		Secret:  store.Secret,
 		Without: sites.Set(s.LeftOut()),
 		Connect: func(secret [32]byte) (sites.Adder, error) {
 			member, err := keystore.Member(s, secret)

@@ -278,7 +278,7 @@ func (c *labelColumn) guessValues(separator string) error {
 		}
 	}
 	if c.Values = values; c.Kind == attributes.Category && len(values) == 1 {
-		more := ""
+		more := ", or name the values that other sites of a joint run have too, with " + c.flag("values", "A,B")
 		if c.images[""] != nil && !isNo(c.Empty) {
 			more = " or, if its empty cells mean no, say " + c.flag("empty", "no")
 		}

@@ -61,7 +61,8 @@ var layers = map[string][]string{
 	"checkpoint":                 {"internal/storage/disk"},                                                                                                                                                                             // named sections and blobs; neither training nor ranks
 	"dataset":                    {"internal/format/plaintext", "internal/data", "internal/attributes", "internal/regions", "internal/format/arrays", "internal/storage/disk", "internal/numeric/tensors", "internal/display/terminal"}, // never which example is sampled
 	"internal/data":              {"internal/format/plaintext", "internal/attributes", "internal/regions", "internal/format/arrays", "internal/storage/disk", "internal/display/terminal"},
-	"internal/network/hub":       {"internal/safetensors", "internal/process/buildinfo", "internal/storage/disk"},
+	"internal/network/outbound":  {"internal/storage/disk"},
+	"internal/network/hub":       {"internal/network/outbound", "internal/safetensors", "internal/process/buildinfo", "internal/storage/disk"},
 	"internal/config":            {"internal/format/plaintext", "internal/attributes", "internal/regions"},
 	"internal/attributes":        {},
 	"internal/regions":           {},
@@ -116,11 +117,11 @@ var layers = map[string][]string{
 
 	// Sites add vectors up. Their machines have no socket, clock or disk.
 	"internal/sites":           {},
-	"internal/sites/transport": {"internal/sites"},
-	"internal/sites/broker":    {"internal/sites"},
+	"internal/sites/transport": {"internal/sites", "internal/network/outbound"},
+	"internal/sites/broker":    {"internal/sites", "internal/storage/disk"},
 	"internal/sites/trial":     {"internal/drawn", "internal/config", "internal/format/images", "internal/storage/disk"}, // all else by commands
 	"internal/sites/keystore":  {"internal/sites", "internal/config", "internal/storage/disk"},
-	"internal/sites/lobby":     {"internal/sites", "internal/config", "internal/attributes"}, // public settings; no image
+	"internal/sites/lobby":     {"internal/sites", "internal/config", "internal/attributes", "internal/display/terminal"}, // public settings; no image
 
 	// The coordinator knows flat vectors; no layer, no image.
 	"coordinator":              {"COORDINATOR", "dp", "checkpoint", "internal/fleet", "internal/wire", "internal/sites", "internal/storage/tags", "internal/network/certs", "internal/storage/disk", "internal/process/safeguard", "internal/display/terminal"},

@@ -19,7 +19,7 @@ var allowedCalls = map[string]string{
 	`cmd/dploda: i.write(cmd.OutOrStdout(), folder, address, link)`:                                                                                 "tokens, which were asked for",
 
 	// Several sites.
-	`cmd/dploda: (&jsonLines{cmd.ErrOrStderr()}).write(map[string]string{"event": "invitation", "text": f.Invitation.Token()})`: "the invitation, which was asked for",
+	`cmd/dploda: (&jsonLines{cmd.ErrOrStderr()}).write(map[string]string{"event": "invitation", "text": f.invitation.Token()})`: "the invitation, which was asked for",
 
 	// Sampling, evaluation and the stages' times.
 	`internal/parts: obs.Note(path + " is damaged: its images are drawn again")`:                                              "a file of synthetic images",

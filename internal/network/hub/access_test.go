@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/dploda/dploda/internal/network/outbound"
 )
 
 func TestAStaleTokenDoesNotBlockAPublicModel(t *testing.T) {
@@ -30,10 +32,13 @@ func TestACABundleIsTrusted(t *testing.T) {
 	defer inspected.Close()
 	c.Endpoint, c.Retries = inspected.URL, 1
 	c.Retrying = func(cause error, _ time.Duration) { t.Errorf("retried after %v", cause) }
+	t.Setenv("CURL_CA_BUNDLE", "")
+	t.Setenv("SSL_CERT_FILE", "")
 	file := filepath.Join(t.TempDir(), "site.pem")
 	must(t, write(file, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: inspected.Certificate().Raw}))))
 	for bundle, want := range map[string]string{"": "set REQUESTS_CA_BUNDLE", file + ".gone": "cannot be read as PEM", file: "", filepath.Dir(file): ""} {
-		c.CABundle, c.Cache = bundle, t.TempDir()
+		t.Setenv(outbound.BundleVariable, bundle)
+		c.Cache = t.TempDir()
 		if _, err := fetch(t, c, ""); want == "" {
 			must(t, err)
 		} else {

@@ -2,8 +2,6 @@ package hub
 
 import (
 	"cmp"
-	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -12,8 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"golang.org/x/net/http/httpproxy"
 
 	"github.com/dploda/dploda/internal/storage/disk"
 )
@@ -26,8 +22,6 @@ const (
 	tokenVariable = "HF_TOKEN"
 	// legacyTokenVariable is the earlier name of HF_TOKEN, and is read if that is not set.
 	legacyTokenVariable = "HUGGING_FACE_HUB_TOKEN"
-	// proxyVariable is the proxy for downloads where HTTPS_PROXY or HTTP_PROXY names none; NO_PROXY applies to it too.
-	proxyVariable = "ALL_PROXY"
 	// tokenPathVariable is the file that holds the token otherwise; by default $HF_HOME/token.
 	tokenPathVariable = "HF_TOKEN_PATH"
 	// anonymousVariable, set to 1, keeps the token from being sent.
@@ -36,12 +30,6 @@ const (
 	offlineVariable = "HF_HUB_OFFLINE"
 	// legacyOfflineVariable is the earlier name of HF_HUB_OFFLINE, and is read if that is not set.
 	legacyOfflineVariable = "TRANSFORMERS_OFFLINE"
-	// bundleVariable is a PEM file, or a folder of them, with certificate authorities that downloads trust besides the system's.
-	bundleVariable = "REQUESTS_CA_BUNDLE"
-	// curlBundleVariable is read in the place of REQUESTS_CA_BUNDLE, if that is not set.
-	curlBundleVariable = "CURL_CA_BUNDLE"
-	// opensslBundleVariable is read in the place of REQUESTS_CA_BUNDLE and CURL_CA_BUNDLE, if neither is set.
-	opensslBundleVariable = "SSL_CERT_FILE"
 	// homeVariable is the folder of the hub's cache and token; by default $XDG_CACHE_HOME/huggingface.
 	homeVariable = "HF_HOME"
 	// cacheVariable is the cache of downloaded models; by default $HF_HOME/hub.
@@ -75,7 +63,6 @@ func FromEnvironment() (*Client, error) {
 		Token:     strings.TrimSpace(cmp.Or(os.Getenv(tokenVariable), os.Getenv(legacyTokenVariable), string(token))),
 		Cache:     cache,
 		Offline:   isTrue(os.Getenv(offlineSwitch())),
-		CABundle:  cmp.Or(path(bundleVariable), path(curlBundleVariable), path(opensslBundleVariable)),
 		Anonymous: isTrue(os.Getenv(anonymousVariable)),
 		Timeout:   time.Duration(cmp.Or(seconds, 10)) * time.Second,
 		Retries:   5,
@@ -96,13 +83,6 @@ func expand(path string) string {
 		}
 		return written
 	})
-}
-
-// proxy is http.ProxyFromEnvironment with the fallback that Python and curl have.
-func proxy(r *http.Request) (*url.URL, error) {
-	c, all := httpproxy.FromEnvironment(), cmp.Or(os.Getenv(strings.ToLower(proxyVariable)), os.Getenv(proxyVariable))
-	c.HTTPProxy, c.HTTPSProxy = cmp.Or(c.HTTPProxy, all), cmp.Or(c.HTTPSProxy, all)
-	return c.ProxyFunc()(r.URL)
 }
 
 // offlineSwitch is the variable that decides whether the hub is asked.

@@ -25,11 +25,11 @@ func TestVariablesInPathsAndTheEarlierToken(t *testing.T) {
 // It only asks which proxy would be taken, and connects to none.
 func TestAllProxyIsTheFallback(t *testing.T) {
 	for _, c := range [][3]string{{"", "", "socks5://all.test"}, {"http://own.test", "", "http://own.test"}, {"", "hub.test", "<nil>"}} {
-		for name, value := range map[string]string{proxyVariable: "socks5://all.test", "HTTPS_PROXY": c[0], "NO_PROXY": c[1]} {
+		for name, value := range map[string]string{"ALL_PROXY": "socks5://all.test", "HTTPS_PROXY": c[0], "NO_PROXY": c[1]} {
 			t.Setenv(strings.ToLower(name), "")
 			t.Setenv(name, value)
 		}
-		if got, err := new(Client).newTransport().Proxy(&http.Request{URL: &url.URL{Scheme: "https", Host: "hub.test"}}); err != nil || fmt.Sprint(got) != c[2] {
+		if got, err := newTransport().Proxy(&http.Request{URL: &url.URL{Scheme: "https", Host: "hub.test"}}); err != nil || fmt.Sprint(got) != c[2] {
 			t.Errorf("%q: %v, %v", c, got, err)
 		}
 	}

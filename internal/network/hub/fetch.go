@@ -22,10 +22,10 @@ type Client struct {
 	Anonymous bool // the token is not sent
 	Cache     string
 	Offline   bool
-	CABundle  string        // a PEM file, or a folder of them
-	Timeout   time.Duration // of silence, in any request
-	Retries   int           // after a transient failure
-	Backoff   time.Duration // before the first retry
+
+	Timeout time.Duration // of silence, in any request
+	Retries int           // after a transient failure
+	Backoff time.Duration // before the first retry
 	// Retrying, if set, is told of a failure and of the wait before the next attempt.
 	Retrying func(cause error, wait time.Duration)
 	// Progress, if set, is told how many bytes of a model's download have come.
@@ -47,7 +47,7 @@ func (c *Client) Fetch(ctx context.Context, ref Ref, kind Kind) (Model, error) {
 	s := cache.snapshot(cache.commit(ref.Revision))
 	if !s.complete(kind) {
 		client := *c
-		client.transport = c.newTransport()
+		client.transport = newTransport()
 		defer client.transport.CloseIdleConnections()
 		if s.usable(kind) {
 			client.Retries = 0 // the cache will do

@@ -155,7 +155,7 @@ func TestFailuresLeaveNoWeights(t *testing.T) {
 
 func TestFromEnvironment(t *testing.T) {
 	home := t.TempDir()
-	for _, name := range []string{endpointVariable, tokenVariable, tokenPathVariable, anonymousVariable, offlineVariable, legacyOfflineVariable, bundleVariable, curlBundleVariable, opensslBundleVariable, homeVariable, cacheVariable, legacyCacheVariable, timeoutVariable, "XDG_CACHE_HOME"} {
+	for _, name := range []string{endpointVariable, tokenVariable, tokenPathVariable, anonymousVariable, offlineVariable, legacyOfflineVariable, homeVariable, cacheVariable, legacyCacheVariable, timeoutVariable, "XDG_CACHE_HOME"} {
 		t.Setenv(name, "")
 	}
 	t.Setenv("HOME", home)
@@ -172,9 +172,6 @@ func TestFromEnvironment(t *testing.T) {
 		{cacheVariable, "/models", func() { want.Cache = "/models" }},
 		{tokenVariable, "given", func() { want.Token = "given" }},
 		{anonymousVariable, "1", func() { want.Anonymous = true }},
-		{opensslBundleVariable, "/openssl.pem", func() { want.CABundle = "/openssl.pem" }},
-		{curlBundleVariable, "/curl.pem", func() { want.CABundle = "/curl.pem" }},
-		{bundleVariable, "/site.pem", func() { want.CABundle = "/site.pem" }},
 		{offlineVariable, "", func() {}},
 		{legacyOfflineVariable, "1", func() { want.Offline = true }},
 		{offlineVariable, "0", func() { want.Offline = false }},

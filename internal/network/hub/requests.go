@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dploda/dploda/internal/network/outbound"
 	"github.com/dploda/dploda/internal/process/buildinfo"
 )
 
@@ -21,6 +22,14 @@ const (
 	maxListing   = 16 << 20 // bytes
 	maxRedirects = 10
 )
+
+// newTransport follows the environment's proxy and certificate authorities.
+func newTransport() *http.Transport {
+	t := http.DefaultTransport.(*http.Transport).Clone()
+	t.Proxy = func(r *http.Request) (*url.URL, error) { return outbound.Proxy(r.URL) }
+	t.TLSClientConfig = outbound.TLS()
+	return t
+}
 
 // listing returns a revision's commit and the names of its files.
 func (c *Client) listing(ctx context.Context, repo, revision string) (commit string, names []string, err error) {
@@ -154,8 +163,8 @@ func redirect(next *http.Request, via []*http.Request) error {
 
 // lost leaves the address out of a network's error: that of a large file is signed.
 func (c *Client) lost(ctx context.Context, err error) error {
-	if rejected := c.certificateError(err); rejected != nil {
-		return rejected
+	if rejected := outbound.CertificateError(c.host(), err); rejected != nil {
+		return unreachable{error: rejected}
 	}
 	if inner := new(url.Error); errors.As(err, &inner) {
 		err = inner.Err

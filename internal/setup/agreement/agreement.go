@@ -2,9 +2,13 @@
 package agreement
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
+	"golang.org/x/text/unicode/norm"
+
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/runplan"
@@ -65,15 +69,25 @@ func (a *Agreement) Text() string {
 	}
 	line("budget", "ε %g at δ %g, which this site charges to its data domain %s", r.Spec.Privacy.Epsilon, r.Spec.Privacy.Delta, r.Spec.Privacy.Domain)
 	line("images", "%s of %dx%d, on the base %s", map[int]string{1: "grey", 3: "colour"}[image[0]], image[1], image[2], strings.TrimSuffix(r.Spec.Base+" with the encoder "+r.Spec.Encoder(), " with the encoder "))
-	line("classes", "%q", s.Classes)
+	if s.Label != "" {
+		line("classes", "%q: %q", s.Label, s.Classes)
+	} else {
+		line("classes", "%q", s.Classes)
+	}
 	for _, c := range s.Attributes {
-		line("label", "%q: %q", c.Name, c.Levels())
+		if c.Kind == attributes.Items {
+			line("label", "%q: any of %q", c.Name, c.Values)
+		} else {
+			line("label", "%q: %q", c.Name, c.Levels())
+		}
 	}
 	if len(s.Kinds) > 0 {
 		line("regions", "%q", s.Kinds)
 	}
 	for _, n := range s.Names {
-		line("renamed", "this site's %q is %q", n.Own, n.Joint)
+		if norm.NFC.String(n.Own) != n.Joint {
+			line("renamed", "this site's %q is %q, among the %s", n.Own, n.Joint, cmp.Or(n.In, "names"))
+		}
 	}
 	line("relay", "%s", s.Relay)
 	line("code", "%s (%s)", a.Code, map[bool]string{true: "approved", false: "not approved yet"}[a.Approved])

@@ -6,6 +6,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 )
 
@@ -19,9 +20,12 @@ func (o Options) forProposal() Options {
 }
 
 // Settle returns the config that init would write if this site had the units and the classes of
-// all, and what is to say of it. The draft must be a Proposal.
-func (out *Draft) Settle(ctx context.Context, s *config.Sites) (_ *config.RunSpec, notes []string, _ error) {
+// all, and what is to say of it. colour says that some site's images are in colour. The draft must be a Proposal.
+func (out *Draft) Settle(ctx context.Context, s *config.Sites, colour bool) (_ *config.RunSpec, notes []string, _ error) {
 	d := new(*out.surveyed)
+	if colour {
+		d.Channels = dataset.RGB
+	}
 	if d.sites, d.ScoreOn = s, scoreOnHeldOut; d.Delta == 0 { // each site's score is its own
 		d.Delta = deltaFor(max(s.Units(), d.Nominal))
 	}
@@ -38,6 +42,12 @@ func (out *Draft) Settle(ctx context.Context, s *config.Sites) (_ *config.RunSpe
 	}
 	spec.Base = d.source
 	return spec, slices.DeleteFunc(d.notes, func(note string) bool { return slices.Contains(out.Problems, note) }), nil
+}
+
+// HasColour reports whether the images have colours that count, whatever the config makes of them.
+func (out *Draft) HasColour() bool {
+	votes := tally(out.surveyed.units, func(t dataset.Traits) bool { return t.Colour })
+	return votes[true] > (1-nearlyAll)*(votes[true]+votes[false])
 }
 
 // classes are those of the synthetic images.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/sites"
 )
 
@@ -35,16 +36,31 @@ func (g *Guest) Terms(ctx context.Context) (Terms, error) {
 	return *g.terms, nil
 }
 
-// Propose waits for the offer.
-func (g *Guest) Propose(ctx context.Context, p Proposal) (*Offer, error) {
+// ErrNewTerms says that the host has begun again. A new Guest may read its terms.
+var ErrNewTerms = errors.New("the host has begun again, perhaps with other terms")
+
+// Propose returns once all sites have accepted one offer, which is the last that accept was given. Another comes
+// whenever a site has changed its proposal. If accept fails, the guest leaves, and the others go on waiting.
+func (g *Guest) Propose(ctx context.Context, p Proposal, accept func(*Offer) error) error {
 	g.request.Proposal = &p
-	if err := g.until(ctx, func() bool { return g.last.Offer != nil }); err != nil {
-		return nil, err
+	news := func() bool { return g.last.Offer != nil && (g.last.Offer.Code != g.request.Accepted || g.last.Final) }
+	for {
+		if err := g.until(ctx, news); err != nil {
+			return err
+		}
+		offer := g.last.Offer
+		if offer.Settings == nil || offer.Code == "" {
+			return errors.New("the host's offer has no settings")
+		}
+		if offer.Code == g.request.Accepted {
+			return nil
+		}
+		if err := accept(offer); err != nil {
+			g.Answer(ctx, false)
+			return err
+		}
+		g.request.Accepted = offer.Code
 	}
-	if g.last.Offer.Settings == nil {
-		return nil, errors.New("the host's offer has no settings")
-	}
-	return g.last.Offer, nil
 }
 
 // answerTimeout bounds the wait for the host's last answer, which it may have sent before it left.
@@ -95,11 +111,11 @@ func (m *visiting) Receive(in sites.Message) []sites.Message {
 	case !ok:
 		m.err = err
 	case a.Refusal != "":
-		m.err = errors.New("the host refuses: " + a.Refusal)
+		m.err = errors.New("the host refuses: " + terminal.Harmless(a.Refusal))
 	case a.Terms != nil && m.terms == nil:
 		m.terms = a.Terms
 	case a.Terms != nil && a.Terms.Run != m.terms.Run:
-		m.err = errors.New("the host has begun again, perhaps with other terms: give this command again")
+		m.err = ErrNewTerms
 	case m.request.Proposal != nil:
 		m.last, m.silent = a, 0
 	}

@@ -13,8 +13,10 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"strings"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/format/jsonfile"
@@ -24,14 +26,16 @@ import (
 // An Invitation is what the host gives the other sites, by a channel that the relay cannot read.
 type Invitation struct {
 	Relay  string
+	Login  string // at the relay: a token, USER:PASSWORD, or "" for none
 	secret [32]byte
 }
 
-const invitationPrefix = "dploda-sites-"
+// invitationFormat is the version of a token's layout.
+const invitationPrefix, invitationFormat = "dploda-sites-", "1"
 
 // NewInvitation makes one.
-func NewInvitation(relay string) Invitation {
-	i := Invitation{Relay: relay}
+func NewInvitation(relay, login string) Invitation {
+	i := Invitation{Relay: relay, Login: login}
 	rand.Read(i.secret[:])
 	return i
 }
@@ -39,34 +43,57 @@ func NewInvitation(relay string) Invitation {
 // Token is the invitation as one word.
 func (i Invitation) Token() string {
 	b := append(i.secret[:], i.Relay...)
+	if i.Login != "" {
+		b = append(b, "\n"+i.Login...) // which no URL holds
+	}
 	check := sha256.Sum256(b)
-	return fmt.Sprintf("%s%d.%s", invitationPrefix, sites.Version, base64.RawURLEncoding.EncodeToString(append(check[:checkBytes:checkBytes], b...)))
+	text := base64.RawURLEncoding.EncodeToString(append(check[:checkBytes:checkBytes], b...))
+	return invitationPrefix + invitationFormat + "." + text
 }
 
 // checkBytes tell a token that a mail program has cut short.
 const checkBytes = 4
 
-// ParseInvitation reads a Token, which may have been broken into lines.
+// Retype undoes what mail programs and word processors do to a code or an invitation: it removes spaces, line breaks,
+// invisible characters and quotation marks, and makes hyphens and letters plain.
+func Retype(text string) string {
+	return strings.Map(func(c rune) rune {
+		switch {
+		case unicode.IsSpace(c), unicode.In(c, unicode.Cf, unicode.Quotation_Mark):
+			return -1
+		case unicode.Is(unicode.Dash, c):
+			return '-'
+		}
+		return c
+	}, norm.NFKC.String(text))
+}
+
+// ParseInvitation reads a Token, which may have come by mail.
 func ParseInvitation(token string) (Invitation, error) {
-	rest, prefixed := strings.CutPrefix(strings.Join(strings.Fields(token), ""), invitationPrefix)
+	rest, prefixed := strings.CutPrefix(Retype(token), invitationPrefix)
 	version, text, _ := strings.Cut(rest, ".")
-	if prefixed && version != fmt.Sprint(sites.Version) {
+	if prefixed && version != invitationFormat {
 		return Invitation{}, errors.New("the invitation is of another version of dploda: use the same one at all sites")
 	}
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	if prefixed && err == nil && len(b) > checkBytes+32 {
-		i := Invitation{string(b[checkBytes+32:]), [32]byte(b[checkBytes:])}
+		relay, login, _ := strings.Cut(string(b[checkBytes+32:]), "\n")
+		i := Invitation{relay, login, [32]byte(b[checkBytes:])}
 		if i.Token() == invitationPrefix+rest && config.ValidRelay(i.Relay) {
 			return i, nil
 		}
 	}
-	return Invitation{}, errors.New("this is no whole invitation: copy all of the word that 'dploda sites host' printed, which begins with " + invitationPrefix)
+	return Invitation{}, errors.New("this is no whole invitation: copy all of the word that 'dploda sites host' printed, " +
+		"which begins with " + invitationPrefix)
 }
 
 func (i Invitation) key(purpose string) [32]byte {
 	key, _ := hkdf.Key(sha256.New, i.secret[:], []byte("dploda lobby 1"), purpose, 32) // only a longer key fails
 	return [32]byte(key)
 }
+
+// GroupKey derives the key by which the sites of a run check the relay's totals.
+func (i Invitation) GroupKey(run string) [32]byte { return i.key("group key of run " + run) }
 
 // subject is where a role hears what concerns one guest.
 func (i Invitation) subject(role, guest string) string {

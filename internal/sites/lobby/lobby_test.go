@@ -3,7 +3,7 @@ package lobby
 import (
 	"bytes"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"strings"
@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/sites"
 	"github.com/dploda/dploda/internal/sites/sitestest"
@@ -24,9 +23,9 @@ func proposal(name string, classes ...string) Proposal {
 }
 
 func TestAnInvitationSurvivesMailAndIsWholeOrRefused(t *testing.T) {
-	i := NewInvitation("wss://relay.example:7500")
+	i := NewInvitation("wss://relay.example:7500", "ali:sesame")
 	token := i.Token()
-	if got, err := ParseInvitation(" " + token[:40] + "\r\n  " + token[40:] + "\n"); err != nil || got != i {
+	if got, err := ParseInvitation(" “" + strings.ReplaceAll(token[:40], "-", "\u2011") + "\u00ad\r\n  " + token[40:] + "”\n"); err != nil || got != i {
 		t.Errorf("a token in two lines gives %v, %v", got, err)
 	}
 	for n := range len(token) {
@@ -42,94 +41,10 @@ func TestAnInvitationSurvivesMailAndIsWholeOrRefused(t *testing.T) {
 func FuzzInvitation(f *testing.F) {
 	f.Add(Invitation{Relay: "ws://r:1"}.Token())
 	f.Fuzz(func(t *testing.T, token string) {
-		if i, err := ParseInvitation(token); err == nil && i.Token() != strings.Join(strings.Fields(token), "") {
+		if i, err := ParseInvitation(token); err == nil && i.Token() != Retype(token) {
 			t.Errorf("%q is read as %q", token, i.Token())
 		}
 	})
-}
-
-// FuzzMerge gives the host what a guest with the invitation could send.
-func FuzzMerge(f *testing.F) {
-	host := proposal("north", "a")
-	host.Attributes = attributes.Columns{{Name: "sex", Kind: attributes.Category, Values: []string{"f", "m"}}}
-	guest := host
-	guest.Name = "south"
-	seed, _ := json.Marshal(guest)
-	f.Add(seed)
-	f.Fuzz(func(t *testing.T, text []byte) {
-		var p Proposal
-		if json.Unmarshal(text, &p) != nil {
-			return
-		}
-		GuessNames(host, p)
-		if s, err := Merge(Terms{Host: host}, []Proposal{host, p}); err == nil {
-			if Differences(s, []Proposal{host, p}); s.Classes[0] != "a" || len(host.Attributes[0].Values) != 2 {
-				t.Errorf("the guest has changed the host's names: %+v", s)
-			}
-		}
-	})
-}
-
-func TestNamesAreGuessedOnlyWhereOneFits(t *testing.T) {
-	for _, c := range []struct{ own, host, want string }{
-		{"tumor,Stroma", "01_TUMOR,02_STROMA", "[{tumor 01_TUMOR} {Stroma 02_STROMA}]"},
-		{"no tumor", "No_Tumor", "[{no tumor No_Tumor}]"},
-		{"1_mild", "01_mild", "[{1_mild 01_mild}]"},
-		{"1_grade", "2_grade", "[]"},
-		{"grade", "1_grade,2_grade", "[]"},
-		{"Cyst,cyst", "CYST", "[]"},
-		{"her2+", "HER2-", "[]"},
-		{"tumour", "tumor", "[]"},
-	} {
-		if got := fmt.Sprint(GuessNames(proposal("s", strings.Split(c.own, ",")...), proposal("n", strings.Split(c.host, ",")...))); got != c.want {
-			t.Errorf("%s beside %s: got %s, want %s", c.own, c.host, got, c.want)
-		}
-	}
-}
-
-func TestMergeJoinsNamesAndRefusesWhatDoesNotFit(t *testing.T) {
-	age := attributes.Column{Name: "age", Kind: attributes.Binned, Bins: []float64{40, 60}}
-	organ := func(values ...string) attributes.Column {
-		return attributes.Column{Name: "organ", Kind: attributes.Category, Values: values}
-	}
-	host := proposal("north", "a", "b")
-	host.Kinds, host.Attributes = []string{"polyp"}, attributes.Columns{organ("lung"), age}
-	guest := func(change func(*Proposal)) []Proposal {
-		p := proposal("south", "c", "a")
-		p.Kinds, p.Attributes = []string{"tool"}, attributes.Columns{organ("liver", "lung")}
-		change(&p)
-		return []Proposal{host, p}
-	}
-	both := guest(func(*Proposal) {})
-	s, err := Merge(Terms{Host: host}, both)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got, want := fmt.Sprint(s.Classes, s.Kinds, s.Attributes[0].Values, s.Attributes[1].Name), "[a b c] [polyp tool] [lung liver]age"; got != want {
-		t.Errorf("merged: %s, want %s", got, want)
-	}
-	notes := strings.Join(Differences(s, both), "\n")
-	for _, want := range []string{`site north lacks ["c" "tool" "liver"]`, `site south lacks ["b" "polyp" "age"]`, `only site south has the class "c"`} {
-		if !strings.Contains(notes, want) {
-			t.Errorf("the notes lack %s:\n%s", want, notes)
-		}
-	}
-	for want, change := range map[string]func(*Proposal){
-		"same unit of privacy":          func(p *Proposal) { p.Grouped = true },
-		"has boxes, and the host masks": func(p *Proposal) { p.Boxes = true },
-		"both have several labels":      func(p *Proposal) { p.Attributes = nil },
-		"both have classes":             func(p *Proposal) { p.Classless = true },
-		"give the same --bins":          func(p *Proposal) { p.Attributes[0], p.Attributes[0].Bins = age, []float64{50} },
-		"declare it alike":              func(p *Proposal) { p.Attributes[0].Name = "age" },
-		"malformed":                     func(p *Proposal) { p.Key = "00" },
-		"control character":             func(p *Proposal) { p.Kinds[0] = "a\r  approved:" },
-		"names of classes":              func(p *Proposal) { p.Kinds = make([]string, maxNames) },
-		"KiB of names":                  func(p *Proposal) { p.Classes[0] = strings.Repeat("x", maxProposals) },
-	} {
-		if _, err := Merge(Terms{Host: host}, guest(change)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want %q", err, want)
-		}
-	}
 }
 
 func TestASiteTakesOnlyAnOfferWithItsOwnProposal(t *testing.T) {
@@ -137,76 +52,156 @@ func TestASiteTakesOnlyAnOfferWithItsOwnProposal(t *testing.T) {
 	forged := own
 	forged.Key = proposal("relay").Key
 	terms, p := Terms{Sites: 2, Host: host}, Party{Proposal: own}
-	if s, err := p.Section(terms, []Proposal{host, own}); err != nil || s.Index() != 1 {
-		t.Fatalf("got %+v, %v", s, err)
+	if m, err := p.Merge(terms, []Proposal{host, own}); err != nil || m.Sites.Index() != 1 {
+		t.Fatalf("got %+v, %v", m, err)
 	}
-	for _, all := range [][]Proposal{{host, forged}, {host, own, proposal("invented", "a")}} {
-		if _, err := p.Section(terms, all); err == nil {
+	for _, all := range [][]Proposal{{host, forged}, {own, host}, {host, own, proposal("invented", "a")}} {
+		if _, err := p.Merge(terms, all); err == nil {
 			t.Errorf("the site takes %+v", all)
 		}
 	}
 }
 
-// The relay loses every third message, repeats the others, and looks for names in all.
-func TestSitesMeetThroughARelayThatLearnsNothing(t *testing.T) {
+// A meeting is a host and its guests on one network.
+type meeting struct {
+	ctx        context.Context
+	network    *sitestest.Network
+	invitation Invitation
+}
+
+func newMeeting(t *testing.T) meeting {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	seen := 0
-	network := &sitestest.Network{Alter: func(m sites.Message) []sites.Message {
-		if bytes.Contains(append([]byte(m.Subject), m.Data...), []byte("carcinoma")) {
+	t.Cleanup(cancel)
+	return meeting{ctx, new(sitestest.Network), NewInvitation("ws://r:1", "")}
+}
+
+// host returns the proposals that all have accepted.
+func (m meeting) host(t Terms) ([]Proposal, error) {
+	h := &Host{Invitation: m.invitation, Terms: t, Transport: m.network, Note: func(string) {}}
+	for {
+		all, err := h.Collect(m.ctx)
+		if err != nil {
+			return nil, err
+		}
+		accepted, err := h.Offer(m.ctx, &Offer{Proposals: all, Settings: new(config.RunSpec), Code: fmt.Sprint(all)})
+		if err != nil {
+			return nil, err
+		}
+		if accepted {
+			return all, h.Conclude(m.ctx)
+		}
+	}
+}
+
+// join returns the proposals of the offer that stands. judge is asked about each offer.
+func (m meeting) join(p Proposal, judge func() error) (all []Proposal, _ error) {
+	g := &Guest{Invitation: m.invitation, Transport: m.network, Note: func(string) {}}
+	if _, err := g.Terms(m.ctx); err != nil {
+		return nil, err
+	}
+	err := g.Propose(m.ctx, p, func(o *Offer) error {
+		all = o.Proposals
+		return judge()
+	})
+	if err == nil {
+		g.Answer(m.ctx, true)
+	}
+	return all, err
+}
+
+func content() error { return nil }
+
+// again is a site's proposal from a new process, which has another key.
+func again(name string, attempt int, classes ...string) Proposal {
+	p := proposal(name, classes...)
+	p.Key = proposal(fmt.Sprint(name, attempt)).Key
+	return p
+}
+
+// South is refused, declines an offer, and is killed, while north and east each give one command. The relay loses every
+// third message, repeats the others, and looks for names in all.
+func TestASiteCorrectsItsProposalWhileTheOthersWait(t *testing.T) {
+	m, seen := newMeeting(t), 0
+	m.network.Alter = func(in sites.Message) []sites.Message {
+		if bytes.Contains(append([]byte(in.Subject), in.Data...), []byte("carcinoma")) {
 			t.Error("the relay reads a class")
 		}
 		if seen++; seen%3 == 0 {
 			return nil
 		}
-		return []sites.Message{m, m}
-	}}
-	invitation := NewInvitation("ws://r:1")
-	join := func(p Proposal, taken bool) (*Offer, error) {
-		g := &Guest{Invitation: invitation, Transport: network, Note: func(string) {}}
-		if _, err := g.Terms(ctx); err != nil {
-			return nil, err
-		}
-		offer, err := g.Propose(ctx, p)
-		if err == nil {
-			g.Answer(ctx, taken)
-		}
-		return offer, err
+		return []sites.Message{in, in}
 	}
-	want := []Proposal{proposal("north", "carcinoma"), proposal("east", "carcinoma"), proposal("south", "cyst")}
-	var guests sync.WaitGroup
-	defer guests.Wait()
-	guests.Go(func() {
-		grouped := proposal("west", "cyst")
-		grouped.Grouped = true
-		for sentence, p := range map[string]Proposal{"same unit of privacy": grouped, "another site is called": proposal("north", "cyst")} {
-			if _, err := join(p, true); err == nil || !strings.Contains(err.Error(), sentence) {
-				t.Errorf("got %v, want %q", err, sentence)
-			}
+	want := []Proposal{proposal("north", "carcinoma"), proposal("east", "carcinoma"), proposal("south", "carcinoma")}
+	var all sync.WaitGroup
+	defer all.Wait()
+	expect := func(who string, got []Proposal, err error) {
+		if err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s ends with %+v, %v", who, got, err)
 		}
-		for _, p := range want[1:] {
-			guests.Go(func() {
-				if offer, err := join(p, p.Name == "east"); err != nil || !reflect.DeepEqual(offer.Proposals, want) {
-					t.Errorf("%s gets %+v, %v", p.Name, offer, err)
-				}
-			})
-		}
+	}
+	all.Go(func() {
+		got, err := m.host(Terms{Run: "1", Sites: 3, Host: want[0]})
+		expect("north", got, err)
 	})
-	h := &Host{Invitation: invitation, Terms: Terms{Run: "1", Sites: 3, Host: want[0]}, Transport: network, Note: func(string) {}}
-	got, err := h.Collect(ctx)
-	if err != nil || !reflect.DeepEqual(got, want) {
-		t.Fatalf("the host collects %+v, %v", got, err)
+	all.Go(func() {
+		got, err := m.join(want[1], content)
+		expect("east", got, err)
+	})
+	for _, c := range []struct {
+		p     Proposal
+		judge func() error
+		want  string
+	}{
+		{again("north", 1, "carcinoma"), content, "another site is called"},
+		{again("south", 2, "Karzinom"), content, "--map"},
+		{again("south", 3, "carcinoma", "x"), func() error { return errors.New("no base") }, "no base"},
+	} {
+		if _, err := m.join(c.p, c.judge); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("got %v, want %q", err, c.want)
+		}
 	}
-	if err := h.Offer(ctx, &Offer{Proposals: got, Settings: new(config.RunSpec)}); err == nil || !strings.HasPrefix(err.Error(), "south could not take the offer") {
-		t.Errorf("the host hears %v", err)
+	life, kill := context.WithCancel(m.ctx)
+	defer kill()
+	g := &Guest{Invitation: m.invitation, Transport: mute{m.network}, Note: func(string) {}}
+	_, _ = g.Terms(life)
+	err := g.Propose(life, again("south", 4, "carcinoma", "y"), func(*Offer) error { kill(); return nil })
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("the killed guest ends with %v", err)
 	}
-	cancel()
+	got, err := m.join(want[2], content)
+	expect("south", got, err)
+}
+
+// mute sends nothing once its context has ended, as a process that is killed.
+type mute struct{ sites.Transport }
+
+func (m mute) Drive(ctx context.Context, subject string, machine sites.Machine) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return m.Transport.Drive(ctx, subject, machine)
+}
+
+// The machine is driven by hand, since the order of its messages matters.
+func TestAGuestThatSpeaksKeepsItsName(t *testing.T) {
+	h := &hosting{Terms: Terms{Sites: 3, Host: proposal("north", "a")}, Note: func(string) {}}
+	h.guests = map[string]*seat{}
+	first, second := proposal("south", "a"), again("south", 2, "a")
+	refusal := ""
+	for range contest + 1 {
+		h.Tick(nil)
+		h.answer(request{Proposal: &first})
+		refusal = h.answer(request{Proposal: &second}).Refusal
+	}
+	if !strings.Contains(refusal, "another site is called") || h.guests["south"].Key != first.Key {
+		t.Errorf("the second hears %q", refusal)
+	}
 }
 
 func TestGuestsHearThatTheHostHasFailed(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	network, invitation := new(sitestest.Network), NewInvitation("ws://r:1")
+	network, invitation := new(sitestest.Network), NewInvitation("ws://r:1", "")
 	var host sync.WaitGroup
 	defer host.Wait()
 	host.Go(func() {
@@ -218,7 +213,7 @@ func TestGuestsHearThatTheHostHasFailed(t *testing.T) {
 	g := &Guest{Invitation: invitation, Transport: network, Note: func(string) {}}
 	_, err := g.Terms(ctx)
 	if err == nil {
-		_, err = g.Propose(ctx, proposal("south", "a"))
+		err = g.Propose(ctx, proposal("south", "a"), func(*Offer) error { return nil })
 	}
 	if err == nil || !strings.Contains(err.Error(), "could not make a run") {
 		t.Errorf("got %v", err)

@@ -1,13 +1,11 @@
 package lobby
 
 import (
-	"encoding/hex"
 	"errors"
 	"reflect"
 	"slices"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/sites"
 )
 
 // An Offer is the host's answer to all proposals.
@@ -19,24 +17,31 @@ type Offer struct {
 
 // A Party is one site's own part of the agreement.
 type Party struct {
-	Invitation Invitation
-	Relay      string // as this site reaches it
-	Secret     [32]byte
-	Names      config.Names
-	Proposal   Proposal
+	// Proposal is what the other sites get: own, with the names that the owner has mapped.
+	Proposal Proposal
+	own      Proposal
+	mapped   config.Names
 }
 
-// Section merges the proposals into this site's section sites, unless they are not those that the terms and this site gave.
-func (p Party) Section(t Terms, proposals []Proposal) (*config.Sites, error) {
-	own := func(other Proposal) bool { return reflect.DeepEqual(other, p.Proposal) }
-	if len(proposals) != t.Sites || !slices.ContainsFunc(proposals, own) {
-		return nil, errors.New("the host's offer has another number of sites than it announced, or not this site's proposal")
+// NewParty returns the party of a proposal in the site's own names, and of the owner's mappings.
+func NewParty(own Proposal, mappings []string) (p Party, err error) {
+	p.own = own
+	p.Proposal, p.mapped, err = own.Map(mappings)
+	return p, err
+}
+
+// Merge merges the proposals, with this site's name and its own names in the section sites. It refuses proposals that are not those
+// of the terms and of this site.
+func (p Party) Merge(t Terms, proposals []Proposal) (*Merged, error) {
+	self := slices.IndexFunc(proposals, func(other Proposal) bool { return reflect.DeepEqual(other, p.Proposal) })
+	if len(proposals) != t.Sites || self < 0 || !reflect.DeepEqual(proposals[0], t.Host) {
+		return nil, errors.New("the host's offer has other sites than it announced, or not this site's proposal")
 	}
-	s, err := Merge(t, proposals)
+	m, err := Merge(t, proposals)
 	if err != nil {
 		return nil, err
 	}
-	wrapped := sites.WrapGroupKey(p.Secret, p.Invitation.key("group key of run "+t.Run))
-	s.Relay, s.Self, s.Names, s.GroupKey = p.Relay, p.Proposal.Name, p.Names, hex.EncodeToString(wrapped[:])
-	return s, nil
+	m.Sites.Self = p.Proposal.Name
+	m.Sites.Names = p.own.chain(append([]config.Names{p.mapped}, m.steps[self]...)...)
+	return m, nil
 }

@@ -7,21 +7,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/dploda/dploda/internal/sites"
-)
-
-// The environment holds what must not be in a config.
-const (
-	// LoginVariable is the login at the relay of a joint run: a token, or USER:PASSWORD.
-	LoginVariable = "DPLODA_RELAY_LOGIN"
-	// CredentialsVariable names the credentials file for a NATS server that carries a joint run.
-	CredentialsVariable = "DPLODA_RELAY_CREDENTIALS"
 )
 
 const (
@@ -39,6 +29,11 @@ const (
 type Conn struct {
 	// Address is the URL of the NATS server.
 	Address string
+	// Login is a token or USER:PASSWORD, unless LoginVariable is set.
+	Login string
+	// Unattended keeps trying after an error that no attempt mends, for a service whose operator may mend it later.
+	// Otherwise Drive returns such an error, unless the server has been reached before.
+	Unattended bool
 	// Tick is the machines' interval; 0 means a second.
 	Tick time.Duration
 	// Options take the place of those from the environment.
@@ -46,6 +41,7 @@ type Conn struct {
 
 	session       *session
 	problem       error
+	reached       bool
 	backoff, wait int // in ticks
 }
 
@@ -68,6 +64,9 @@ func (c *Conn) Drive(ctx context.Context, subject string, m sites.Machine) error
 	defer ticker.Stop()
 	c.tick(ctx, subject, m)
 	for !m.Done() {
+		if c.hopeless() {
+			return fmt.Errorf("the relay %w", c.problem)
+		}
 		var messages <-chan *nats.Msg
 		var failures <-chan error
 		if c.session != nil {
@@ -95,9 +94,15 @@ func (c *Conn) tick(ctx context.Context, subject string, m sites.Machine) {
 	} else if c.session != nil {
 		c.problem, c.backoff = nil, 0 // it has lasted
 	}
-	if ctx.Err() == nil {
+	if ctx.Err() == nil && !c.hopeless() {
 		c.publish(ctx, m.Tick(c.problem))
 	}
+}
+
+// hopeless reports whether the settings are wrong. Once they have worked, any error may be that of a passing change.
+func (c *Conn) hopeless() bool {
+	_, is := errors.AsType[permanent](c.problem)
+	return is && !c.reached && !c.Unattended
 }
 
 func (c *Conn) publish(ctx context.Context, out []sites.Message) {
@@ -115,11 +120,9 @@ func (c *Conn) publish(ctx context.Context, out []sites.Message) {
 
 func (c *Conn) fail(err error) {
 	c.drop()
-	if errors.Is(err, nats.ErrAuthorization) {
-		err = fmt.Errorf("it refuses the login: set %s or %s", LoginVariable, CredentialsVariable)
-	}
 	c.backoff = min(max(1, 2*c.backoff), maxBackoff)
-	c.problem, c.wait = fmt.Errorf("%s: %w", c.Address, withoutAddresses(err)), c.backoff
+	c.wait = c.backoff
+	c.problem = fmt.Errorf("%s: %w", c.Address, explain("this address", err))
 }
 
 func (c *Conn) connect(ctx context.Context, subject string) (err error) {
@@ -128,20 +131,21 @@ func (c *Conn) connect(ctx context.Context, subject string) (err error) {
 	s := &session{subject: subject, messages: make(chan *nats.Msg), failures: make(chan error, 1), cut: cut, ended: life.Done()}
 	options := c.Options
 	if options == nil {
-		options = login()
+		options = loginOptions(c.Login)
 	}
-	d := &dialer{ctx: life}
-	s.Conn, err = nats.Connect(c.Address, append([]nats.Option{
+	d, address := newDialer(life, c.Address)
+	s.Conn, err = nats.Connect(address, append([]nats.Option{
 		nats.NoReconnect(), nats.NoEcho(), nats.Timeout(dialTimeout), nats.FlusherTimeout(writeTimeout),
 		nats.PingInterval(pingInterval), nats.MaxPingsOutstanding(maxPings),
-		nats.SetCustomDialer(d), nats.SkipHostLookup(), // behind a proxy, names may not resolve
+		d.install, nats.SkipHostLookup(), // behind a proxy, names may not resolve
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { s.fail(err) }),
 		nats.ClosedHandler(func(*nats.Conn) { s.fail(errors.New("the connection was lost")) }),
 	}, options...)...)
 	if err != nil {
 		cut()
-		return cmp.Or(d.err, err)
+		return d.explain(err)
 	}
+	c.reached = true
 	c.session = s
 	sub, err := s.Subscribe(subject, s.deliver)
 	if err != nil {
@@ -166,18 +170,6 @@ func (s *session) fail(err error) {
 	case s.failures <- err:
 	default:
 	}
-}
-
-func login() (options []nats.Option) {
-	if user, password, ok := strings.Cut(os.Getenv(LoginVariable), ":"); ok {
-		options = append(options, nats.UserInfo(user, password))
-	} else if user != "" {
-		options = append(options, nats.Token(user))
-	}
-	if file := os.Getenv(CredentialsVariable); file != "" {
-		options = append(options, nats.UserCredentials(file))
-	}
-	return options
 }
 
 // Close gives what was published a moment to leave. The Conn may be driven again.

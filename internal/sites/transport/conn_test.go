@@ -17,11 +17,13 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/dploda/dploda/internal/network/faultproxy"
+	"github.com/dploda/dploda/internal/network/outbound"
 	"github.com/dploda/dploda/internal/sites"
 )
 
 func TestMain(m *testing.M) {
-	for _, name := range []string{"HTTPS_PROXY", "HTTP_PROXY", "ALL_PROXY", "NO_PROXY", LoginVariable, CredentialsVariable} {
+	for _, name := range []string{"HTTPS_PROXY", "HTTP_PROXY", "ALL_PROXY", "NO_PROXY", LoginVariable, CredentialsVariable,
+		outbound.BundleVariable, "CURL_CA_BUNDLE", "SSL_CERT_FILE"} {
 		os.Unsetenv(name)
 		os.Unsetenv(strings.ToLower(name))
 	}
@@ -88,7 +90,7 @@ func (p *pinger) Receive(m sites.Message) []sites.Message {
 }
 
 func newConn(t *testing.T, address string) *Conn {
-	c := &Conn{Address: address, Tick: 10 * time.Millisecond}
+	c := &Conn{Address: address, Tick: 10 * time.Millisecond, Unattended: true}
 	t.Cleanup(c.Close)
 	return c
 }

@@ -13,17 +13,45 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"strings"
 	"time"
 
-	"golang.org/x/net/http/httpproxy"
+	"github.com/nats-io/nats.go"
 	"golang.org/x/net/proxy"
+
+	"github.com/dploda/dploda/internal/network/outbound"
 )
 
 // dialer is a nats.CustomDialer whose connections close with its context.
 type dialer struct {
-	ctx context.Context
-	err error // of the last Dial, which NATS may replace by "no servers available"
+	ctx       context.Context
+	scheme    string    // of the relay's address
+	err       error     // of the last Dial, which NATS may replace by "no servers available"
+	websocket *recorder // nil for the schemes nats and tls
+}
+
+// install is the nats.Option for the dialer. NATS secures its own protocol, and the dialer a websocket.
+func (d *dialer) install(o *nats.Options) error {
+	o.CustomDialer = d
+	if d.scheme == "nats" || d.scheme == "tls" {
+		o.TLSConfig = outbound.TLS()
+	}
+	return nil
+}
+
+// newDialer also returns the URL for NATS. To NATS, wss is ws: the dialer adds TLS, so that it can read the answer to
+// the websocket's request.
+func newDialer(ctx context.Context, address string) (_ *dialer, forNATS string) {
+	d := &dialer{ctx: ctx}
+	u, err := url.Parse(address)
+	if err != nil { // NATS says why
+		return d, address
+	}
+	d.scheme = u.Scheme
+	if u.Scheme == "wss" {
+		u.Scheme = "ws"
+		u.Host = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443"))
+	}
+	return d, u.String()
 }
 
 func (d *dialer) Dial(network, address string) (_ net.Conn, err error) {
@@ -36,12 +64,40 @@ func (d *dialer) Dial(network, address string) (_ net.Conn, err error) {
 	defer cancel()
 	conn, err := dial(ctx, via, network, address)
 	if err != nil && via != nil {
-		err = fmt.Errorf("the proxy %s: %w", via.Host, withoutAddresses(err))
+		return nil, fmt.Errorf("the proxy %s: %w", via.Host, withoutAddresses(err))
 	}
-	if err == nil {
-		context.AfterFunc(d.ctx, func() { conn.Close() })
+	if err != nil {
+		return nil, err
 	}
-	return conn, err
+	context.AfterFunc(d.ctx, func() { conn.Close() })
+	switch d.scheme {
+	case "ws":
+		d.websocket = &recorder{Conn: conn}
+	case "wss":
+		config := outbound.TLS()
+		config.ServerName, _, _ = net.SplitHostPort(address)
+		secured := tls.Client(conn, config)
+		if err := secured.HandshakeContext(ctx); err != nil {
+			return nil, err
+		}
+		d.websocket = &recorder{Conn: secured}
+	default:
+		return conn, nil
+	}
+	return d.websocket, nil
+}
+
+// explain returns the cause of a failure to connect.
+func (d *dialer) explain(err error) error {
+	switch {
+	case d.err != nil:
+		return d.err
+	case d.websocket != nil:
+		return cmp.Or(explainAnswer(d.scheme, d.websocket.first), err)
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return errors.New("it sends no greeting of NATS: if it is 'dploda relay', use an address with ws:// or wss://")
+	}
+	return err
 }
 
 // withoutAddresses leaves out the local port, which would make each attempt a new problem.
@@ -52,24 +108,13 @@ func withoutAddresses(err error) error {
 	return err
 }
 
-// proxyFor follows HTTPS_PROXY, else HTTP_PROXY, else ALL_PROXY, and NO_PROXY. Loopback has none.
+// proxyFor returns the proxy for https, or else that for http: a tunnel carries either.
 func proxyFor(address string) (*url.URL, error) {
-	c := httpproxy.FromEnvironment()
-	const all = "ALL_PROXY"
-	text := cmp.Or(c.HTTPSProxy, c.HTTPProxy, os.Getenv(strings.ToLower(all)), os.Getenv(all))
-	// Only asked whether a proxy applies: it would pass over a URL that it cannot read, or guess at it.
-	c.HTTPSProxy = "any"
-	if applies, err := c.ProxyFunc()(&url.URL{Scheme: "https", Host: address}); applies == nil || text == "" {
-		return nil, err
+	via, err := outbound.Proxy(&url.URL{Scheme: "https", Host: address})
+	if via != nil || err != nil {
+		return via, err
 	}
-	if !strings.Contains(text, "://") {
-		text = "http://" + text
-	}
-	via, err := url.Parse(text)
-	if err != nil || strings.Contains(via.Path+via.RawQuery+via.Fragment, "@") { // err and via may show the password
-		return nil, errors.New("the proxy's URL cannot be read: in its password, write a sign such as / or # as %2F or %23")
-	}
-	return via, nil
+	return outbound.Proxy(&url.URL{Scheme: "http", Host: address})
 }
 
 func dial(ctx context.Context, via *url.URL, network, address string) (net.Conn, error) {
@@ -121,11 +166,12 @@ func connectThrough(conn net.Conn, user *url.Userinfo, address string) (net.Conn
 	case err != nil:
 		return nil, errors.New("it gives no answer in HTTP")
 	case answer.StatusCode == http.StatusProxyAuthRequired:
-		return nil, errors.New("it wants a user and a password, or other ones: put them into HTTPS_PROXY, before its host")
+		return nil, permanent{errors.New("it wants a user and a password, or other ones: put them into HTTPS_PROXY, " +
+			"before its host")}
 	case answer.StatusCode/100 == 5:
 		return nil, fmt.Errorf("it does not reach the relay, and gives status %d", answer.StatusCode)
 	case answer.StatusCode/100 != 2:
-		return nil, fmt.Errorf("it refuses the tunnel with status %d; many allow only port 443", answer.StatusCode)
+		return nil, permanent{fmt.Errorf("it refuses the tunnel with status %d; many allow only port 443", answer.StatusCode)}
 	}
 	// A NATS server speaks first, so its greeting may have come with the answer.
 	return tunnel{conn, io.MultiReader(io.LimitReader(r, int64(r.Buffered())), conn)}, nil
