@@ -7,7 +7,7 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/evaluate/exact"
 	"github.com/dploda/dploda/internal/setup/draft"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
@@ -15,7 +15,7 @@ import (
 // finishedFlags name a finished run and its images.
 type finishedFlags struct {
 	output
-	opts runner.RunOptions
+	opts exact.Options
 }
 
 func (f *finishedFlags) register(cmd *cobra.Command) {
@@ -61,7 +61,7 @@ the owner of the images alone. They are printed, and never written to share/.`,
 				return err
 			}
 			observer, end := newObserver(f.json)
-			accuracy, err := runner.ExactAccuracy(cmd.Context(), spec, f.opts, observer)
+			accuracy, err := exact.Measure(cmd.Context(), spec, f.opts, observer)
 			end()
 			if err != nil {
 				return err

@@ -14,7 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inspect"
 	"github.com/dploda/dploda/internal/network/hub"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/runner/rundata"
 )
 
 func newInspect() *cobra.Command {
@@ -160,7 +160,7 @@ func layoutFlags(flags *pflag.FlagSet, y *inspect.Known) {
 // cacheFlag lets a command that has no other use for a state folder keep decoded images there.
 func cacheFlag(flags *pflag.FlagSet, y *inspect.Known) {
 	flags.Func("state", "cache decoded images in this private `DIR`; a run with the same state folder reuses them (default: nothing is kept)", func(dir string) error {
-		y.Kept = runner.KeptIn(dir)
+		y.Kept = rundata.KeptIn(dir)
 		return nil
 	})
 }

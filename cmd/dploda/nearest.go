@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/evaluate/exact"
 )
 
 func newNearest() *cobra.Command {
@@ -24,7 +24,7 @@ the gaps would reveal the real ones.`,
 				return err
 			}
 			observer, end := newObserver(f.json)
-			found, err := runner.FindNearest(cmd.Context(), spec, f.opts, samples, observer)
+			found, err := exact.FindNearest(cmd.Context(), spec, f.opts, samples, observer)
 			end()
 			if err != nil {
 				return err

@@ -8,13 +8,13 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/evaluate/retrain"
 	"github.com/dploda/dploda/internal/watch"
 )
 
 func newRetrain() *cobra.Command {
 	var f sampleJobFlags
-	var opts runner.RetrainOptions
+	var opts retrain.Options
 	var images int
 	cmd := &cobra.Command{
 		Use:   "retrain --run RUN --out DIR",
@@ -37,7 +37,7 @@ does. It reads the run's share/ alone and changes nothing there, so it costs no 
 			if f.onCluster(cmd) {
 				return f.retrain(cmd, &opts)
 			}
-			return f.fromModel(cmd, &opts.Files, opts.Out, func(obs watch.Observer) (summarized, error) { return runner.Retrain(cmd.Context(), opts, obs) })
+			return f.fromModel(cmd, &opts.Files, opts.Out, func(obs watch.Observer) (summarized, error) { return retrain.Run(cmd.Context(), opts, obs) })
 		},
 	}
 	f.register(cmd)

@@ -20,6 +20,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/evaluate/retrain"
 	"github.com/dploda/dploda/internal/runner"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/model/pretrained"
@@ -82,7 +83,7 @@ func (f *sampleJobFlags) sample(cmd *cobra.Command, o *sampling.SampleOptions) e
 	return f.show(cmd, report, strings.Replace(report.Summary(), "draws the rest.", "draws all anew, given a new --out.", 1))
 }
 
-func (f *sampleJobFlags) retrain(cmd *cobra.Command, o *runner.RetrainOptions) error {
+func (f *sampleJobFlags) retrain(cmd *cobra.Command, o *retrain.Options) error {
 	if err := f.compute(cmd, jobs.Retrain, &config.SampleJob{Images: o.Images, Epochs: o.Epochs}, &o.Files, o, o.Out); err != nil {
 		return err
 	}
@@ -90,7 +91,7 @@ func (f *sampleJobFlags) retrain(cmd *cobra.Command, o *runner.RetrainOptions) e
 	if err != nil {
 		return err
 	}
-	report := new(runner.Retrained)
+	report := new(retrain.Result)
 	if err := json.Unmarshal(content, report); err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/runner/rundata"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 
@@ -39,7 +39,7 @@ func (f *submitFlags) checkImages(cmd *cobra.Command, c *api.Client, q *submissi
 	}
 	if err := found.refusal(); err != nil {
 		if errors.Is(err, errUnusable) && q.spec != nil { // the cluster tells no details, but a copy on this machine may
-			if _, here := (runner.ImageCheck{Spec: q.spec, Folder: q.Data}).Digest([32]byte{}); errors.As(here, new(*owner.Error)) {
+			if _, here := (rundata.ImageCheck{Spec: q.spec, Folder: q.Data}).Digest([32]byte{}); errors.As(here, new(*owner.Error)) {
 				return newOwnerNotes(cmd, f.json, nil, q.images, "").redact(here)
 			}
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/process/logs"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/runner/tasks"
 )
 
 func newWorker() *cobra.Command {
@@ -77,7 +77,7 @@ func workerFlags(flags *pflag.FlagSet, o *cluster.WorkerOptions) {
 // serveProcess is a worker that demo and run have started with --worker-processes:
 // its credentials come through its standard input.
 func serveProcess(cmd *cobra.Command) error {
-	if err := runner.ServeWorker(cmd.Context(), cmd.InOrStdin()); err != nil {
+	if err := tasks.Serve(cmd.Context(), cmd.InOrStdin()); err != nil {
 		// The run that started it writes its last words into a log: they are not
 		// for the owner alone.
 		return errors.New(err.Error())

@@ -19,7 +19,7 @@ import (
 	"github.com/dploda/dploda/internal/fleet/natsfleet"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/process/safeguard"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/runner/rundata"
 	"github.com/dploda/dploda/internal/statedir"
 )
 
@@ -116,7 +116,7 @@ func (c *imageChecks) checkHere(q api.ImageCheckRequest) (check api.ImageCheck) 
 		if err := unreadable(own.Folder); err != nil {
 			return err
 		}
-		check.Digest, err = runner.ImageCheck{Spec: spec, Folder: own.Folder, State: c.n.o.State, Begun: q.Begun}.Digest(q.Key)
+		check.Digest, err = rundata.ImageCheck{Spec: spec, Folder: own.Folder, State: c.n.o.State, Begun: q.Begun}.Digest(q.Key)
 		return err
 	})
 	switch {

@@ -18,7 +18,7 @@ import (
 	"github.com/dploda/dploda/internal/fleet/natsfleet"
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/process/clock"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/runner/tasks"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/worker"
@@ -36,10 +36,10 @@ func (s *testSite) pretender(name, kind string) *process {
 	s.t.Helper()
 	id := s.identity(name)
 	return s.start(func(ctx context.Context, log *slog.Logger) error {
-		tasks := runner.NewWorkerTasks(nil, 1)
-		tasks.FindBase = newWorkerBases(ctx, WorkerOptions{Identity: id, Cache: s.t.TempDir(), Log: log}, s.client).find
+		provider := tasks.NewProvider(nil, 1)
+		provider.FindBase = newWorkerBases(ctx, WorkerOptions{Identity: id, Cache: s.t.TempDir(), Log: log}, s.client).find
 		newTasks := func(job []byte) (map[string]worker.Task, error) {
-			byPhase, err := tasks.New(job)
+			byPhase, err := provider.New(job)
 			if timed := byPhase[wire.BenchmarkPhase]; timed != nil {
 				byPhase = maps.Clone(byPhase)
 				byPhase[wire.BenchmarkPhase] = slowBenchmark{timed}

@@ -20,9 +20,9 @@ import (
 	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/cluster/peer"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/evaluate/retrain"
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/runner"
 	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/pipeline/sampling"
 	"github.com/dploda/dploda/worker"
@@ -105,9 +105,9 @@ func TestSamplingAndRetrainingAreJobs(t *testing.T) {
 	}, nil))
 	requireFilesOf(t, local, s.results(must(s.submitFrom(run, jobs.Sample, `"counts": {"bright": 30, "dark": 7}, "seed": 5, "steps": 1`))))
 
-	for options, opts := range map[string]runner.RetrainOptions{`"epochs": 2`: {Epochs: 2}, `"n": 12`: {Images: new(12)}} {
+	for options, opts := range map[string]retrain.Options{`"epochs": 2`: {Epochs: 2}, `"n": 12`: {Images: new(12)}} {
 		opts.Files, opts.Out = files, t.TempDir()
-		must(runner.Retrain(t.Context(), opts, silent{}))
+		must(retrain.Run(t.Context(), opts, silent{}))
 		requireFilesOf(t, opts.Out, s.results(must(s.submitFrom(run, jobs.Retrain, options))))
 	}
 	if !bytes.Equal(ledger, must(s.client.Ledger(t.Context()))) {

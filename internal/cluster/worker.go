@@ -18,7 +18,7 @@ import (
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/process/buildinfo"
 	"github.com/dploda/dploda/internal/process/clock"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/runner/tasks"
 	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/worker"
 )
@@ -91,13 +91,13 @@ func ServeWorker(ctx context.Context, o WorkerOptions) error {
 
 // work attends one leader after another.
 func work(ctx context.Context, o WorkerOptions, client *api.Client, state *workerState) error {
-	tasks := runner.NewWorkerTasks(o.Data, o.Threads)
+	provider := tasks.NewProvider(o.Data, o.Threads)
 	servers := &servers{sessions: wire.NewSessions()}
-	tasks.FindBase, tasks.KeepImages, tasks.Process = newWorkerBases(ctx, o, client).find, o.KeepImages, ctx
+	provider.FindBase, provider.KeepImages, provider.Process = newWorkerBases(ctx, o, client).find, o.KeepImages, ctx
 	retry, said := firstRetry, ""
 	for ctx.Err() == nil {
 		state.loop.Ping()
-		err := attend(ctx, o, client, servers, tasks, state)
+		err := attend(ctx, o, client, servers, provider, state)
 		joined := state.answered.Swap(false)
 		if ctx.Err() != nil {
 			return nil
@@ -187,7 +187,7 @@ func (s *workerState) ready() error {
 }
 
 // attend serves one leader for one job, or in the lobby.
-func attend(ctx context.Context, o WorkerOptions, client *api.Client, servers *servers, tasks *runner.WorkerTasks, state *workerState) error {
+func attend(ctx context.Context, o WorkerOptions, client *api.Client, servers *servers, provider *tasks.Provider, state *workerState) error {
 	if servers.urls == nil {
 		urls, err := client.Bus(ctx)
 		if err != nil {
@@ -203,7 +203,7 @@ func attend(ctx context.Context, o WorkerOptions, client *api.Client, servers *s
 	var offers []worker.Offer
 	for _, kind := range choice.Process().Kinds() {
 		offers = append(offers, worker.Offer{Kind: kind, NewTasks: func(job []byte) (map[string]worker.Task, error) {
-			return prepare(o, tasks, state, kind, job)
+			return prepare(o, provider, state, kind, job)
 		}})
 	}
 	last := len(offers) - 1 // the most widespread arithmetic, which also passes a server without headers
@@ -218,17 +218,17 @@ func attend(ctx context.Context, o WorkerOptions, client *api.Client, servers *s
 				state.at.Store(int64(admin.PhasePrepare))
 				state.connected.Store(true)
 			}
-			return tasks.Digests(challenge, inquiry)
+			return provider.Digests(challenge, inquiry)
 		},
 	})
 }
 
 // prepare makes the tasks of a job, or of the lobby, on the kind of device that the leader took.
-func prepare(o WorkerOptions, tasks *runner.WorkerTasks, state *workerState, kind string, job []byte) (map[string]worker.Task, error) {
+func prepare(o WorkerOptions, provider *tasks.Provider, state *workerState, kind string, job []byte) (map[string]worker.Task, error) {
 	state.at.Store(int64(admin.PhasePrepare))
 	state.answered.Store(true)
 	state.connected.Store(true)
-	list, err := tasks.NewOn(kind, job)
+	list, err := provider.NewOn(kind, job)
 	if err == nil && !state.told.Swap(true) {
 		o.Log.Info("this worker is part of the cluster", "device", choice.For(kind).String(), "offers", choice.Process().Kinds())
 	}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
@@ -78,5 +79,34 @@ func TestPreloadTakesTheLargestSetsThatFitTogether(t *testing.T) {
 	}
 	if got := slices.Sorted(maps.Keys(Preload(sets))); !slices.Equal(got, []string{"c", "d"}) {
 		t.Errorf("%q are preloaded", got)
+	}
+}
+
+// Without data.public, no training reaches the real images.
+func TestPrivateImagesAreNotJudged(t *testing.T) {
+	images, err := dataset.NewMemory(1, 8, 8, []string{"a", "b"}, make([]uint8, 4*64), []uint16{0, 1, 0, 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	sets := map[string]dataset.Dataset{"drawn": images}
+	in := &Inputs{Run: &phase.Run{Spec: new(config.RunSpec)}, Sets: sets, Real: images}
+	for _, w := range []Training{
+		{Set: RealImages, First: 4, Score: ScoreReport, Network: "cnn"},
+		{Set: RealImages, First: 4, Score: ScorePlain},
+		{Set: "drawn", First: 4, Score: ScorePlain},
+		{Set: "drawn", First: 4, Score: ScoreMapped},
+	} {
+		c := classifier.DefaultConfig(2, 1)
+		c.Pool = noWorkers{}
+		if _, err := in.train(t.Context(), w, c); err == nil || !strings.Contains(err.Error(), "declared public") {
+			t.Errorf("%+v: %v", w, err)
+		}
+	}
+	encoded, err := EncodeSets(sets)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := new(Task).SetParameters(encoded[:len(encoded)-1]); err == nil {
+		t.Error("images that are cut off were taken")
 	}
 }

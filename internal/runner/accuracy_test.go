@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/evaluate/exact"
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/testkit/testtier"
@@ -20,21 +21,21 @@ func TestTheScoreAgreesWithTheOwnersExactAccuracy(t *testing.T) {
 	report, err := Run(t.Context(), spec, o, nil)
 	must(t, err)
 	before := filesUnder(t, o.Out)
-	exact, err := ExactAccuracy(t.Context(), spec, o, nil)
+	measured, err := exact.Measure(t.Context(), spec, finishedIn(o), nil)
 	must(t, err)
-	if names := differing(before, filesUnder(t, o.Out)); len(names) > 0 || !strings.Contains(exact.Text(), "outside ε") || !strings.Contains(exact.TestedOn, "held out") {
-		t.Errorf("%v changed, and the owner reads\n%s", names, exact.Text())
+	if names := differing(before, filesUnder(t, o.Out)); len(names) > 0 || !strings.Contains(measured.Text(), "outside ε") || !strings.Contains(measured.TestedOn, "held out") {
+		t.Errorf("%v changed, and the owner reads\n%s", names, measured.Text())
 	}
-	if right := exact.Right * float64(exact.Images); math.Abs(report.Score.Right-right) > 20 {
+	if right := measured.Right * float64(measured.Images); math.Abs(report.Score.Right-right) > 20 {
 		t.Errorf("%.0f are right, and the score counts %.0f", right, report.Score.Right)
 	}
 	for k, c := range report.Score.ByClass.Classes {
-		if math.Abs(c.Units-float64(exact.Classes[k].Images)) > 20 {
-			t.Errorf("class %s has %d held-out images, and the score counts %.0f", c.Name, exact.Classes[k].Images, c.Units)
+		if math.Abs(c.Units-float64(measured.Classes[k].Images)) > 20 {
+			t.Errorf("class %s has %d held-out images, and the score counts %.0f", c.Name, measured.Classes[k].Images, c.Units)
 		}
 	}
 	spec.Score.HeldOut /= 2
-	if _, err := ExactAccuracy(t.Context(), spec, o, nil); err == nil {
+	if _, err := exact.Measure(t.Context(), spec, finishedIn(o), nil); err == nil {
 		t.Error("another config is accepted")
 	}
 }
@@ -56,10 +57,10 @@ func TestTheOwnerMeasuresARunWithoutAScore(t *testing.T) {
 		t.Error(report.Summary(o.Out))
 	}
 	for _, images := range []int{900, 60} {
-		exact, err := ExactAccuracy(t.Context(), spec, o, nil)
+		measured, err := exact.Measure(t.Context(), spec, finishedIn(o), nil)
 		must(t, err)
-		if exact.Images != images || exact.BalancedAccuracy < 0.9 {
-			t.Error(exact.Text())
+		if measured.Images != images || measured.BalancedAccuracy < 0.9 {
+			t.Error(measured.Text())
 		}
 		must(t, dataset.WriteIdx(o.Data, dataset.Test, barred(t, 60, 3)))
 	}

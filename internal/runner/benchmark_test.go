@@ -4,8 +4,9 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/worker"
 )
 
 // TestEveryPhaseOfADefaultRunHasABenchmark, which is given no image of the run. Without one, a
@@ -17,7 +18,9 @@ func TestEveryPhaseOfADefaultRunHasABenchmark(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	task := benchmarkTask{Plan: r, dev: choice.Current(), threads: 2}
+	all, err := tasksOf(preparedRun(t, spec, tinyImages(t, 60, 2)))
+	must(t, err)
+	task := all[wire.BenchmarkPhase].(worker.Doer)
 	for _, m := range r.Mechanisms {
 		answer, err := task.Do(t.Context(), []byte(m.Phase))
 		if speed, _ := strconv.ParseFloat(string(answer), 64); err != nil || speed <= 0 {

@@ -21,6 +21,7 @@ import (
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/drawn"
 	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/runner/rundata"
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/task"
 	"github.com/dploda/dploda/internal/testkit/testtier"
@@ -128,7 +129,7 @@ func (s *subject) tasks(t *testing.T, units population, dev device.Device, threa
 	data, err := dataset.NewMemory(shape[0], shape[1], shape[2], drawn.ShapeNames(), pixels, labels)
 	must(t, err)
 	w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: dev, Threads: threads, Attributes: specimen.Attributes(s.Run, data), Annotation: runplan.RandomAnnotations(s.Regions, data)}
-	w.Latents, err = encoding{Plan: &runplan.Plan{Run: *s.Run}, dev: dev, threads: threads}.latents(t.Context(), data)
+	w.Latents, err = rundata.Encoding{Plan: &runplan.Plan{Run: *s.Run}, Device: dev, Threads: threads}.Latents(t.Context(), data)
 	must(t, err)
 	for i, m := range s.mechanisms {
 		task, err := s.owners[i].Task(m, new(w))

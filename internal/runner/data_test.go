@@ -25,6 +25,7 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/phase/dpsgd"
+	"github.com/dploda/dploda/internal/runner/tasks"
 	"github.com/dploda/dploda/internal/task"
 )
 
@@ -72,31 +73,30 @@ func TestWorkersReadFolders(t *testing.T) {
 		t.Fatal(err)
 	}
 	var err error
-	if r.train, err = inputs.Train(r.Spec.Data, r.opts.Data); err != nil {
+	if r.data.Train.Images, err = inputs.Train(r.Spec.Data, r.opts.Data); err != nil {
 		t.Fatal(err)
 	}
-	if r.units, err = inputs.Units(r.Spec.Data, r.opts.Data, r.train); err != nil {
+	if r.data.Train.Units, err = inputs.Units(r.Spec.Data, r.opts.Data, r.data.Train.Images); err != nil {
 		t.Fatal(err)
 	}
-	if r.units.Len() != 12 || !slices.Equal(r.units.Images(11), []uint32{22, 23}) {
-		t.Errorf("%d units, the last of %v", r.units.Len(), r.units.Images(11))
+	if r.data.Train.Units.Len() != 12 || !slices.Equal(r.data.Train.Units.Images(11), []uint32{22, 23}) {
+		t.Errorf("%d units, the last of %v", r.data.Train.Units.Len(), r.data.Train.Units.Images(11))
 	}
-	r.identity.DataKey = []byte("a key of this run")
-	job, err := r.job()
+	job, err := jobOf(r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	tasks, err := new(WorkerTasks).New(job)
+	byPhase, err := new(tasks.Provider).New(job)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c, h, w := tasks[phaseFinetune].(*dpsgd.Task).Data.Shape(); c != 1 || h != 8 || w != 8 {
+	if c, h, w := byPhase[phaseFinetune].(*dpsgd.Task).Data.Shape(); c != 1 || h != 8 || w != 8 {
 		t.Errorf("the worker has images of %d x %d x %d", c, h, w)
 	}
 	if err := os.WriteFile(filepath.Join(r.opts.Data, paths[3]), []byte("\x89PNG"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, err = new(WorkerTasks).New(job)
+	_, err = new(tasks.Provider).New(job)
 	if want := "the private images in " + r.opts.Data + " cannot be used as they are: what is wrong with them is said on the terminal alone, by 'dploda inspect data " + r.opts.Data + "' on that machine"; err == nil || err.Error() != want || strings.Contains(fmt.Sprintf("%+v", err), "Klinkenbergh") {
 		t.Errorf("a worker says %+v, want %s", err, want)
 	}
@@ -108,15 +108,14 @@ func TestWorkersReadFolders(t *testing.T) {
 }
 
 // jobOnFolder is what workers are told of a run on the images of its folder.
-func jobOnFolder(t *testing.T, r *run) []byte {
+func jobOnFolder(t *testing.T, r *prepared) []byte {
 	t.Helper()
 	var err error
-	if r.train, err = inputs.Train(r.Spec.Data, r.opts.Data); err != nil {
+	if r.data.Train.Images, err = inputs.Train(r.Spec.Data, r.opts.Data); err != nil {
 		t.Fatal(err)
 	}
-	r.units = dataset.EachImage(r.train.Len())
-	r.identity.DataKey = []byte("a key of this run")
-	job, err := r.job()
+	r.data.Train.Units = dataset.EachImage(r.data.Train.Images.Len())
+	job, err := jobOf(r)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,16 +132,16 @@ func TestWorkersNumberTheCoordinatorsImages(t *testing.T) {
 	r.opts.Data = t.TempDir()
 	paths := pictureFolder(t, r.opts.Data, 8, 8, 8, "a", "b", "c")
 	job := jobOnFolder(t, r)
-	if _, err := new(WorkerTasks).New(job); err != nil {
+	if _, err := new(tasks.Provider).New(job); err != nil {
 		t.Fatal(err)
 	}
 	admitted := &r.Mechanisms[len(r.Mechanisms)-1]
 	admitted.Delta *= 2 // as if this processor had found another one
-	other, err := r.job()
+	other, err := jobOf(r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if tasks, err := new(WorkerTasks).New(other); err != nil || tasks[phaseFinetune].(*dpsgd.Task).Mechanism != *admitted {
+	if byPhase, err := new(tasks.Provider).New(other); err != nil || byPhase[phaseFinetune].(*dpsgd.Task).Mechanism != *admitted {
 		t.Errorf("workers do not compute by the admitted mechanism (%v)", err)
 	}
 	for _, version := range []int{0, task.Version + 1} { // 0: of a coordinator that told none
@@ -155,7 +154,7 @@ func TestWorkersNumberTheCoordinatorsImages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := new(WorkerTasks).New(foreign); err == nil || !strings.Contains(err.Error(), "use the same dploda everywhere") {
+		if _, err := new(tasks.Provider).New(foreign); err == nil || !strings.Contains(err.Error(), "use the same dploda everywhere") {
 			t.Errorf("a worker that computes other contributions than version %d: error %v", version, err)
 		}
 	}
@@ -163,7 +162,7 @@ func TestWorkersNumberTheCoordinatorsImages(t *testing.T) {
 	if err := os.Rename(first, last); err != nil {
 		t.Fatal(err)
 	}
-	_, err = new(WorkerTasks).New(job)
+	_, err = new(tasks.Provider).New(job)
 	if want := "this worker's images or their units are not the coordinator's"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("a worker whose images have other numbers: error %v", err)
 	}
@@ -173,8 +172,8 @@ func TestWorkersNumberTheCoordinatorsImages(t *testing.T) {
 // depends on. A worker whose folder has another noise schedule beside them is refused.
 func TestWorkersUseTheCoordinatorsSchedule(t *testing.T) {
 	r := tinyRun(t, "batch: 16", everyone)
-	r.opts.Data, r.units = t.TempDir(), dataset.EachImage(r.train.Len())
-	job, err := r.job()
+	r.opts.Data, r.data.Train.Units = t.TempDir(), dataset.EachImage(r.data.Train.Images.Len())
+	job, err := jobOf(r)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -191,7 +190,7 @@ func TestWorkersUseTheCoordinatorsSchedule(t *testing.T) {
 		if err := os.WriteFile(path, c.traits, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		_, err := new(WorkerTasks).New(job) // which finds no images, if it comes to them
+		_, err := new(tasks.Provider).New(job) // which finds no images, if it comes to them
 		if refused := strings.Contains(fmt.Sprint(err), "is not the coordinator's: copy the same folder"); refused != c.refused {
 			t.Errorf("refused: %v, want %v (%v)", refused, c.refused, err)
 		}
@@ -221,7 +220,7 @@ func TestWorkersReadTheFolderOfTheRunsDomain(t *testing.T) {
 		"of every domain":     {inputs.Folders{"": here + "-moved", "another": other}, true},
 		"of the wrong images": {inputs.Folders{own: other, "": here + "-moved"}, false},
 	} {
-		if _, err := NewWorkerTasks(c.folders, 1).New(job); (err == nil) != c.ok {
+		if _, err := tasks.NewProvider(c.folders, 1).New(job); (err == nil) != c.ok {
 			t.Errorf("the folder %s: error %v", name, err)
 		}
 	}
@@ -236,25 +235,25 @@ func TestWorkersOutliveTheirLeader(t *testing.T) {
 	r.opts.Data, r.opts.Replica, r.Spec.Workers = t.TempDir(), struct{ crew.Replica }{}, config.Workers{Count: 64, Min: 1}
 	pictureFolder(t, r.opts.Data, 8, 8, 8, "a", "b", "c")
 	job := jobOnFolder(t, r)
-	w := NewWorkerTasks(inputs.Folders{"": r.opts.Data}, 0)
-	tasks, err := w.New(job)
+	w := tasks.NewProvider(inputs.Folders{"": r.opts.Data}, 0)
+	byPhase, err := w.New(job)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := tasks[phaseFinetune].(*dpsgd.Task).Threads; got != runtime.NumCPU() {
+	if got := byPhase[phaseFinetune].(*dpsgd.Task).Threads; got != runtime.NumCPU() {
 		t.Errorf("a worker of %d cores computes on %d", runtime.NumCPU(), got)
 	}
 	r.opts.Data = t.TempDir()
-	next, err := r.job()
+	next, err := jobOf(r)
 	if err != nil {
 		t.Fatal(err)
 	}
 	again, err := w.New(next)
-	if err != nil || again[phaseFinetune] != tasks[phaseFinetune] {
+	if err != nil || again[phaseFinetune] != byPhase[phaseFinetune] {
 		t.Errorf("another leader's worker begins anew: %v", err)
 	}
 	r.opts.Replica, r.Spec.Workers.Count = nil, 2*runtime.NumCPU()
-	alone, err := r.job()
+	alone, err := jobOf(r)
 	var j crew.Job
 	if err := cmp.Or(err, json.Unmarshal(alone, &j)); err != nil || j.Threads != 1 {
 		t.Errorf("workers of one machine do not share its cores, but have %d each: %v", j.Threads, err)
@@ -276,10 +275,10 @@ func TestPublicRunsDoNotReadPrivateFolders(t *testing.T) {
 		pictureFolder(t, r.opts.Data, 8, 8, 8, "a", "b", "c")
 		pictureFolder(t, private, 8, 8, 9, "a", "b", "c")
 		job := jobOnFolder(t, r)
-		if _, err := NewWorkerTasks(inputs.Folders{"": private}, 1).New(job); (err == nil) != public {
+		if _, err := tasks.NewProvider(inputs.Folders{"": private}, 1).New(job); (err == nil) != public {
 			t.Errorf("public %v: a worker that has a folder of other, private images: error %v", public, err)
 		}
-		if _, err := NewWorkerTasks(inputs.Folders{"": r.opts.Data}, 1).New(job); (err == nil) == public {
+		if _, err := tasks.NewProvider(inputs.Folders{"": r.opts.Data}, 1).New(job); (err == nil) == public {
 			t.Errorf("public %v: a worker to which the job's own images are private: error %v", public, err)
 		}
 	}
@@ -299,7 +298,7 @@ func TestRemarksReachTheOperator(t *testing.T) {
 		jobOnFolder(t, r)
 		var log bytes.Buffer
 		r.log = slog.New(slog.NewTextHandler(&log, nil))
-		r.logRemarks()
+		new(replicated).deliverRemarks(r)
 		if public != strings.Contains(log.String(), "left out: a/torn.png is empty") || !public && log.Len() > 0 {
 			t.Errorf("public %v: the log says %q", public, log.String())
 		}
@@ -332,11 +331,10 @@ func TestPublicFolders(t *testing.T) {
 // key of its own would confirm a guess of all images.
 func TestFingerprintsHaveAKey(t *testing.T) {
 	r := tinyRun(t)
-	r.units = dataset.EachImage(r.train.Len())
+	r.data.Train.Units = dataset.EachImage(r.data.Train.Images.Len())
 	seen := map[string]bool{string(make([]byte, 32)): true}
 	for range 2 {
-		must(t, r.newIdentity())
-		key := string(r.identity.DataKey)
+		key := string(draftIdentity(r.Plan, r.data).DataKey)
 		if seen[key] {
 			t.Errorf("the key %x is not drawn for this run", key)
 		}
@@ -359,16 +357,15 @@ func TestWorkersReadArchives(t *testing.T) {
 	if err := errors.Join(z.AddFS(os.DirFS(folder)), z.Close(), file.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if r.train, err = inputs.Train(r.Spec.Data, r.opts.Data); err != nil {
+	if r.data.Train.Images, err = inputs.Train(r.Spec.Data, r.opts.Data); err != nil {
 		t.Fatal(err)
 	}
-	r.units = dataset.EachImage(r.train.Len())
-	r.identity.DataKey = []byte("a key of this run")
-	job, err := r.job()
+	r.data.Train.Units = dataset.EachImage(r.data.Train.Images.Len())
+	job, err := jobOf(r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := new(WorkerTasks).New(job); err != nil {
+	if _, err := new(tasks.Provider).New(job); err != nil {
 		t.Error(err)
 	}
 }

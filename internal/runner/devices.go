@@ -22,28 +22,29 @@ type devices struct {
 }
 
 // recordDevices changes the file of the stage under way, unless that took the run's own kind alone.
-func (r *run) recordDevices(kinds []string, change func(*devices)) error {
-	if len(kinds) == 0 || r.opts.Replica == nil || len(kinds) == 1 && slices.Equal(kinds, r.home()) {
+func (d *dispatcher) recordDevices(kinds []string, change func(*devices)) error {
+	if len(kinds) == 0 || len(kinds) == 1 && slices.Equal(kinds, d.workers.home) {
 		return nil
 	}
-	file, d := "share/devices-"+r.partial.Stage+".json", devices{Format: 1, Sample: map[string]map[string]int{}, Evaluate: []string{}}
-	if err := r.folder.ReadJSON(file, &d); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	file := "share/devices-" + d.partial.Stage + ".json"
+	record := devices{Format: 1, Sample: map[string]map[string]int{}, Evaluate: []string{}}
+	if err := d.folder.ReadJSON(file, &record); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	change(&d)
-	return r.folder.WriteJSON(file, d)
+	change(&record)
+	return d.folder.WriteJSON(file, record)
 }
 
 // recordSampling records on which kinds a complete set was drawn.
-func (r *run) recordSampling(what string, set *parts.Images) error {
+func (d *dispatcher) recordSampling(what string, set *parts.Images) error {
 	drawn := set.Kinds()
-	return r.recordDevices(slices.Sorted(maps.Keys(drawn)), func(d *devices) { d.Sample[what] = drawn })
+	return d.recordDevices(slices.Sorted(maps.Keys(drawn)), func(record *devices) { record.Sample[what] = drawn })
 }
 
 // evaluators are workers whose kinds are recorded with an evaluation's partial results.
 type evaluators struct {
 	fleet.Measured
-	run *run
+	stage *dispatcher
 
 	mu    sync.Mutex
 	kinds []string
@@ -51,9 +52,9 @@ type evaluators struct {
 
 const evaluatorsValue = "kinds"
 
-func (r *run) newEvaluators(ctx context.Context, workers fleet.Measured) (*evaluators, error) {
-	saved, err := r.partial.Load(ctx, evaluatorsValue)
-	e := &evaluators{Measured: workers, run: r, kinds: ledger.KindsOf(string(saved))}
+func (d *dispatcher) newEvaluators(ctx context.Context, workers fleet.Measured) (*evaluators, error) {
+	saved, err := d.partial.Load(ctx, evaluatorsValue)
+	e := &evaluators{Measured: workers, stage: d, kinds: ledger.KindsOf(string(saved))}
 	return e, errors.Join(err, e.record())
 }
 
@@ -69,11 +70,11 @@ func (e *evaluators) Work(ctx context.Context, phase string, body []byte) ([]byt
 		return result.Body, nil
 	}
 	e.kinds = append(e.kinds, result.Kind)
-	return result.Body, errors.Join(e.run.partial.Save(ctx, evaluatorsValue, []byte(ledger.Arithmetic(e.kinds))), e.record())
+	return result.Body, errors.Join(e.stage.partial.Save(ctx, evaluatorsValue, []byte(ledger.Arithmetic(e.kinds))), e.record())
 }
 
 func (e *evaluators) record() error {
-	return e.run.recordDevices(e.kinds, func(d *devices) {
-		d.Evaluate = slices.Sorted(slices.Values(ledger.AddKinds(d.Evaluate, e.kinds...)))
+	return e.stage.recordDevices(e.kinds, func(record *devices) {
+		record.Evaluate = slices.Sorted(slices.Values(ledger.AddKinds(record.Evaluate, e.kinds...)))
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/evaluate/exact"
 	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
@@ -27,10 +28,10 @@ func TestADirectGuideLearnsAlikeOnAnyWorkers(t *testing.T) {
 		o := RunOptions{Out: t.TempDir(), State: t.TempDir(), Data: barredFolder(t), TestSeed: new(uint64(1))}
 		report, err := Run(t.Context(), spec, o, nil)
 		must(t, err)
-		exact, err := ExactAccuracy(t.Context(), spec, o, nil)
+		measured, err := exact.Measure(t.Context(), spec, finishedIn(o), nil)
 		must(t, err)
-		if !report.Direct || exact.Right < 0.9 || exact.Right != *report.ClassifierAccuracy || *report.Score.Accuracy < 0.9 {
-			t.Errorf("the accuracy is %v, in the report %v, by the score %v", exact.Right, *report.ClassifierAccuracy, *report.Score.Accuracy)
+		if !report.Direct || measured.Right < 0.9 || measured.Right != *report.ClassifierAccuracy || *report.Score.Accuracy < 0.9 {
+			t.Errorf("the accuracy is %v, in the report %v, by the score %v", measured.Right, *report.ClassifierAccuracy, *report.Score.Accuracy)
 		}
 		file := string(fileOf(t, o.Out, "share", results.ClassifierFile))
 		if made[i] = fmt.Sprint(report.Score.Right, file); !strings.Contains(file, `"dploda.test_mode":"true"`) || !strings.Contains(file, `[\"a\",\"b\",\"c\"]`) {

@@ -21,6 +21,7 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/evaluate"
 	"github.com/dploda/dploda/internal/phase/dpsgd"
+	"github.com/dploda/dploda/internal/runner/tasks"
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/setup/draft"
 	"github.com/dploda/dploda/internal/setup/forecast"
@@ -176,9 +177,9 @@ func TestStepsReadTheirOwnPartAlone(t *testing.T) {
 	must(t, err)
 	data := barred(t, 300, 1)
 	training, heldOut := r.Split(data, dataset.EachImage(300))
-	tasks, err := (&taskFactory{Plan: r, data: data, units: dataset.EachImage(300), dev: choice.Current(), threads: 1}).tasks()
+	byPhase, err := (&tasks.Factory{Plan: r, Data: eachImage(data), Device: choice.Current(), Threads: 1}).Tasks()
 	must(t, err)
-	if got, want := fmt.Sprint(tasks[phaseDirect].(*dpsgd.Task).Units, tasks[phaseScore].(*task.Score).Units), fmt.Sprint(training, heldOut); got != want {
+	if got, want := fmt.Sprint(byPhase[phaseDirect].(*dpsgd.Task).Units, byPhase[phaseScore].(*task.Score).Units), fmt.Sprint(training, heldOut); got != want {
 		t.Errorf("the tasks have the units %s, want %s", got, want)
 	}
 }

@@ -5,9 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
-	"runtime"
-	"slices"
 	"time"
 
 	"github.com/dploda/dploda/dataset"
@@ -15,114 +12,107 @@ import (
 	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/parts"
-	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/runner/tasks"
 	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/model/diffusion"
 )
 
-// sampleImages returns the first n images of a model, and lets the workers draw those that
-// r.partial lacks. All are black if the network diverged so far that some cannot be drawn: the
-// budget is spent, and the report is to say why there is nothing to see. onPart, if it is not nil, is
-// shown each part. There are fewer than n if the sampling stage is ended early.
-func (r *run) sampleImages(ctx context.Context, m *model, n int, what string, onPart func([]int, []uint8)) (dataset.Dataset, error) {
-	r.obs.Stage("sample " + what)
-	size := m.Base.Codec().Size()
-	if size+4*m.LabelSize() > wire.MaxWork {
-		return nil, fmt.Errorf("images of %d bytes cannot be drawn: at most %d", size, wire.MaxWork)
+// imageOrder asks for the first images of a model.
+type imageOrder struct {
+	model  *model
+	images int
+	title  string
+	// onPart, unless nil, is shown each part.
+	onPart func(indices []int, pixels []uint8)
+	// finishing, unless nil, ends the drawing early once it is true.
+	finishing func() bool
+}
+
+// draw has the workers draw what the stage's partial results lack of an order. resumed reports whether
+// those had any. All images are black if the network diverged so far that some cannot be drawn: the
+// budget is spent, and the report is to say why there is nothing to see.
+func (d *dispatcher) draw(ctx context.Context, o imageOrder) (_ dataset.Dataset, resumed bool, _ error) {
+	d.obs.Stage("sample " + o.title)
+	m, size := o.model, o.model.Base.Codec().Size()
+	if size > wire.MaxWork {
+		return nil, false, fmt.Errorf("images of %d bytes cannot be drawn: at most %d", size, wire.MaxWork)
 	}
-	parameters, err := encodeSampling(m)
+	parameters, err := m.parameters()
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	hash := sampler.Hash(parameters)
 	set := &parts.Images{
-		Store: r.partial, Name: fmt.Sprintf("%.16s-%d", hash, n), Fingerprint: []byte(hash), Cohorts: m.Cohorts(n),
-		CohortLanes: parts.CohortLanes(m.Generator), Size: size, LabelSize: m.LabelSize(), OnPart: onPart,
+		Store: d.partial, Name: fmt.Sprintf("%.16s-%d", hash, o.images), Fingerprint: []byte(hash),
+		Cohorts: m.Cohorts(o.images), CohortLanes: parts.CohortLanes(m.Generator), Size: size, OnPart: o.onPart,
 	}
-	if err := set.Scan(ctx, r.obs); err != nil {
-		return nil, err
+	if err := set.Scan(ctx, d.obs); err != nil {
+		return nil, false, err
 	}
-	d := &drawing{run: r, model: m, set: set, done: set.Stored()}
-	if d.done > 0 {
-		r.resumed = true
-		r.obs.Note(fmt.Sprintf("%d of %d images were drawn before", d.done, n))
+	if resumed = set.Stored() > 0; resumed {
+		d.obs.Note(fmt.Sprintf("%d of %d images were drawn before", set.Stored(), o.images))
 	}
-	err = d.complete(ctx, parameters)
-	n = set.Len()
-	if errors.Is(err, diffusion.ErrNotNumbers) {
-		r.obs.Note("the network predicts values that are not numbers: its images are black")
-		return m.collect(n, func(add func([]uint8) error) (_ []float32, err error) {
-			for i, black := 0, make([]uint8, size); i < n && err == nil; i++ {
+	each := func(add func([]uint8) error) error {
+		_, err := set.Each(ctx, add)
+		return err
+	}
+	switch err = d.complete(ctx, m.Generator, set, parameters, o.finishing); {
+	case errors.Is(err, diffusion.ErrNotNumbers):
+		d.obs.Note("the network predicts values that are not numbers: its images are black")
+		each = func(add func([]uint8) error) (err error) {
+			for i, black := 0, make([]uint8, size); i < set.Len() && err == nil; i++ {
 				err = add(black)
 			}
-			return nil, err
-		})
-	}
-	if err == nil {
-		err = r.recordSampling(what, set)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return m.collect(n, func(add func([]uint8) error) ([]float32, error) {
-		soft, err := set.Each(ctx, add)
-		if err == nil {
-			m.Balance(soft)
+			return err
 		}
-		return soft, err
-	})
+	case err != nil:
+		return nil, false, err
+	default:
+		if err := d.recordSampling(o.title, set); err != nil {
+			return nil, false, err
+		}
+	}
+	drawn, err := m.collect(set.Len(), each)
+	return drawn, resumed, err
 }
 
-// collect makes a data set of the model's first n images. each adds them in order, and returns their
-// soft labels, if they have any.
-func (m *model) collect(n int, each func(add func(image []uint8) error) ([]float32, error)) (dataset.Dataset, error) {
-	var soft []float32
-	shape := m.Base.Codec().Image
-	set, err := dataset.Collect(shape.C, shape.H, shape.W, m.Classes, m.labels(sampler.Range(0, n)), func(add func([]uint8) error) (err error) {
-		soft, err = each(add)
-		return err
-	})
-	if err != nil || len(soft) == 0 {
-		return set, err
-	}
-	return dataset.NewSoft(set, slices.Collect(slices.Chunk(soft, len(m.Classes))))
-}
+// errFinish interrupts a sampling that is to end early.
+var errFinish = errors.New("the sampling is to end early")
 
-func (m *model) labels(indices iter.Seq[int]) (labels []uint16) {
-	for i := range indices {
-		labels = append(labels, uint16(m.Class(i)))
+// complete has the workers draw what a set lacks. Once finishing is true, it cuts the set to what it
+// has, but leaves each class enough for the report.
+func (d *dispatcher) complete(
+	ctx context.Context, g *sampler.Generator, set *parts.Images, parameters []byte, finishing func() bool,
+) error {
+	if planned := set.Len(); finishing != nil && finishing() {
+		set.Truncate(min(planned, max(set.EarlyEnd(), len(g.Classes)*sampler.GridColumns)))
+		d.obs.Note(fmt.Sprintf("the sampling ends early, at %d of %d images", set.Len(), planned))
+		finishing = nil
 	}
-	return labels
+	done := set.Stored()
+	if done == set.Len() {
+		return nil
+	}
+	job := &drawing{d, set, g.Trial, finishing, watch.NewMeter(time.Now, done), done}
+	err := d.withFleet(ctx, tasks.PhaseSample, parameters, func(workers fleet.Measured) error {
+		return job.drawMissing(ctx, workers)
+	})
+	if errors.Is(err, errFinish) {
+		return d.complete(ctx, g, set, parameters, finishing)
+	}
+	return err
 }
 
 // drawing is a set of images that workers are completing.
 type drawing struct {
-	*run
-	model *model
-	set   *parts.Images
-	ended bool // early
-	meter *watch.Meter
-	done  int
-}
-
-// complete has the workers draw what is missing, unless the sampling is ended early.
-func (d *drawing) complete(ctx context.Context, parameters []byte) error {
-	if planned := d.set.Len(); d.finishing() && !d.model.Trial {
-		endEarly(d.set, len(d.model.Classes))
-		d.ended, d.done = true, d.set.Stored()
-		d.obs.Note(fmt.Sprintf("the sampling ends early, at %d of %d images", d.set.Len(), planned))
-	}
-	if d.done == d.set.Len() {
-		return nil
-	}
-	d.meter = watch.NewMeter(time.Now, d.done)
-	err := d.withFleet(ctx, phaseSample, parameters, d.drawMissing)
-	if errors.Is(err, errFinish) {
-		return d.complete(ctx, parameters)
-	}
-	return err
+	*dispatcher
+	set       *parts.Images
+	trial     bool
+	finishing func() bool // may be nil
+	meter     *watch.Meter
+	done      int
 }
 
 // mostPartImages bounds a part of single images; on a GPU two groups of lanes do, if these are more.
@@ -131,30 +121,27 @@ const mostPartImages = 256
 // gpuStreams are those of a GPU's worker, however many threads fill them.
 const gpuStreams = 2
 
-// sizes are those of the parts of a worker of some kind.
+// sizes returns those of the parts for a worker of some device type.
 func (d *drawing) sizes(kind string) parts.Sizes {
-	lanes, threads := d.lanesOf(kind), runplan.Threads(d.Spec.Workers)
-	if d.opts.Replica != nil { // a worker has a machine to itself
-		threads = cmp.Or(d.Spec.Workers.Threads, runtime.NumCPU())
-	}
+	known, _ := choice.Lanes(kind)
+	lanes, threads := cmp.Or(known, d.workers.lanes), d.workers.threads
 	if choice.GPU(kind) {
 		threads = gpuStreams
 	}
-	size := d.set.Size + 4*d.set.LabelSize
-	if d.set.CohortSize() > 1 {
-		return d.set.Sizes(lanes, threads, wire.MaxPiece/4/size)
+	most := wire.MaxPiece / 4 / (d.set.Size + 4*d.set.LabelSize)
+	if d.set.CohortSize() == 1 {
+		most = min(most, max(mostPartImages, gpuStreams*lanes))
 	}
-	return d.set.Sizes(lanes, threads, min(max(mostPartImages, gpuStreams*lanes), wire.MaxPiece/4/size))
+	return d.set.Sizes(lanes, threads, most)
 }
 
 // drawMissing has the workers draw the parts that the set lacks.
-func (d *drawing) drawMissing(ctx context.Context, all fleet.Fleet) (failed error) {
+func (d *drawing) drawMissing(ctx context.Context, workers fleet.Measured) (failed error) {
 	type answer struct {
 		part   parts.Dealt
 		result fleet.Result
 		err    error
 	}
-	workers := all.(fleet.Measured) // see withFleet
 	work, cancel := context.WithCancel(ctx)
 	defer cancel()
 	dealer, answers, underWay := d.set.Dealer(d.sizes), make(chan answer), 0
@@ -167,9 +154,9 @@ func (d *drawing) drawMissing(ctx context.Context, all fleet.Fleet) (failed erro
 			clear(devices)
 		}
 		for _, part := range dealer.Deal(devices) {
-			piece := fleet.Piece{Phase: phaseSample, Size: len(d.set.Indices(part.Span)), For: part.For}
+			piece := fleet.Piece{Phase: tasks.PhaseSample, Size: len(d.set.Indices(part.Span)), For: part.For}
 			for from, to := range parts.Ranges(d.set.Indices(part.Span)) {
-				piece.Body = append(piece.Body, span(from, to)...)
+				piece.Body = append(piece.Body, tasks.Span(from, to)...)
 			}
 			underWay++
 			go func() {
@@ -193,7 +180,7 @@ func (d *drawing) drawMissing(ctx context.Context, all fleet.Fleet) (failed erro
 	return failed
 }
 
-// store keeps and reports what sampleTask.Do returned.
+// store keeps and reports a worker's answer.
 func (d *drawing) store(ctx context.Context, s parts.Span, kind string, result []byte) error {
 	n := len(d.set.Indices(s))
 	if len(result) == 0 {
@@ -207,13 +194,13 @@ func (d *drawing) store(ctx context.Context, s parts.Span, kind string, result [
 		return err
 	}
 	d.done += d.set.Count([]parts.Span{s})
-	if d.model.Trial { // it is never cut short, and its progress would pass for that of the run's images
+	if d.trial { // its progress would pass for that of the run's images
 		return nil
 	}
 	p := watch.Progress{Stage: "sample", Done: d.done, Total: d.set.Len(), Unit: "images"}
 	d.meter.Advance(&p, 1)
 	d.obs.Progress(p)
-	if !d.ended && d.finishing() {
+	if d.finishing != nil && d.finishing() {
 		return errFinish
 	}
 	return nil

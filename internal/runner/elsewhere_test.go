@@ -9,6 +9,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/report"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
@@ -48,15 +49,15 @@ workers: {count: 2, threads: 1}
 		t.Fatal(err)
 	}
 	seed, out := uint64(1), filepath.Join(t.TempDir(), "run")
-	report, err := Run(context.Background(), spec, RunOptions{Out: out, Data: data, TestSeed: &seed}, nil)
+	rep, err := Run(context.Background(), spec, RunOptions{Out: out, Data: data, TestSeed: &seed}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !report.NoPublicClasses || report.PublicOnlyAccuracy != nil {
-		t.Errorf("no public classes: %v; their accuracy: %v", report.NoPublicClasses, report.PublicOnlyAccuracy)
+	if !rep.NoPublicClasses || rep.PublicOnlyAccuracy != nil {
+		t.Errorf("no public classes: %v; their accuracy: %v", rep.NoPublicClasses, rep.PublicOnlyAccuracy)
 	}
-	if !strings.Contains(report.Summary(out), "the base has no public classes") {
-		t.Errorf("the summary does not tell:\n%s", report.Summary(out))
+	if !strings.Contains(rep.Summary(out), "the base has no public classes") {
+		t.Errorf("the summary does not tell:\n%s", rep.Summary(out))
 	}
 }
 
@@ -67,10 +68,11 @@ func TestOnePublicClassIsNoneToTellApart(t *testing.T) {
 	base, network := *r.Base, *r.Base.Base
 	network.Config.NumClassEmbeds = 2 // with the row for no label
 	base.Base, r.Base = &network, &base
-	var report results.Report
-	e := newEvaluation()
-	r.synthetic, r.Phases = r.train, nil // no ablation draws images
-	if err := r.judgePublicly(t.Context(), nil, r.train, &report, e); err != nil || !report.NoPublicClasses || e.sets["public"] != nil {
-		t.Errorf("no public classes: %v; planned %v, error %v", report.NoPublicClasses, e.trainings, err)
+	var rep results.Report
+	images := r.data.Train.Images
+	planned, j := newTrainings(images), &judge{prepared: r, out: &report.Run{Plan: r.Plan}, report: &rep, synthetic: images}
+	r.Phases = nil // no ablation draws images
+	if err := j.planBaselines(t.Context(), images, planned); err != nil || !rep.NoPublicClasses || planned.sets["public"] != nil {
+		t.Errorf("no public classes: %v; planned %v, error %v", rep.NoPublicClasses, planned.list, err)
 	}
 }

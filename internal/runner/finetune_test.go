@@ -5,9 +5,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/crew"
 	"github.com/dploda/dploda/internal/report/metrics"
-	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/internal/testkit/domaintest"
 )
 
@@ -16,12 +14,6 @@ import (
 // the copy's open step a second time.
 func TestAnOlderLedgerIsRefused(t *testing.T) {
 	r := tinyRun(t)
-	var err error
-	if r.folder, err = rundir.Open(t.TempDir(), "c0de", nil); err != nil {
-		t.Fatal(err)
-	}
-	defer r.folder.Close()
-	r.identity.RunID = domaintest.Run
 	view := domaintest.Ledger(t, ledger.Budget{EpsilonMicro: 2_500_000, DeltaNumerator: 1, DeltaExponent: 5}).View() // of 3 charges
 	check := func(charges int, want string) {
 		t.Helper()
@@ -32,7 +24,7 @@ func TestAnOlderLedgerIsRefused(t *testing.T) {
 		if err != nil || m.Close() != nil {
 			t.Fatal(err)
 		}
-		if err = r.checkLedger(view, "STATE"); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if err = checkRollback(r.folder, view.Runs[0], "STATE"); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("after %d charges were told of: %v, want %q", charges, err, want)
 		}
 	}
@@ -40,14 +32,12 @@ func TestAnOlderLedgerIsRefused(t *testing.T) {
 	check(2, "")
 	check(3, "")
 	check(4, "the ledger in STATE has 3 charges")
-	r.opts.Replica = struct{ crew.Replica }{} // follows a leader, and may be behind
-	check(5, "")
 }
 
 // Steps whose indicators were made in another way are not gone on with.
 func TestAdaptiveRunOfAnotherVersionIsRefused(t *testing.T) {
 	r := tinyRun(t, "batch: 16", everyone, "clip: 0.1,", "clip: 0.1, adaptive_clip: {quantile: 0.5},")
-	if err := r.finetuneStage(t.Context()); err == nil || !strings.Contains(err.Error(), "begun by another version") {
+	if err := updateVersion(r.session, r.identity); err == nil || !strings.Contains(err.Error(), "begun by another version") {
 		t.Errorf("error %v", err)
 	}
 }

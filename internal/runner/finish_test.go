@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/parts"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/testkit/testtier"
+	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
 
@@ -44,7 +45,7 @@ func TestASamplingEndsEarlyWithAReport(t *testing.T) {
 			t.Fatalf("%+v, %v", more, err)
 		}
 	}
-	if !bytes.Equal(fileOf(t, again.Out, samplesFile), fileOf(t, opts.Out, "share/"+samplesFile)) {
+	if !bytes.Equal(fileOf(t, again.Out, results.ArchiveFile), fileOf(t, opts.Out, "share/"+results.ArchiveFile)) {
 		t.Error("'sample' gives other images than the run")
 	}
 }

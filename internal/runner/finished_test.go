@@ -9,7 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/evaluate/exact"
+	"github.com/dploda/dploda/internal/evaluate/retrain"
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/pipeline/results"
@@ -64,36 +67,33 @@ func TestWhatTheOwnerGetsOfAShortRun(t *testing.T) {
 	})
 	more := filepath.Join(t.TempDir(), "more")
 	t.Run("another classifier", func(t *testing.T) {
-		opts := RetrainOptions{Files: sampling.SharedFiles{Run: share, Base: spec.Base}, Out: more, Images: new(200), Epochs: 3}
-		retrained, err := Retrain(t.Context(), opts, watch.Quiet{})
+		opts := retrain.Options{Files: sampling.SharedFiles{Run: share, Base: spec.Base}, Out: more, Images: new(200), Epochs: 3}
+		retrained, err := retrain.Run(t.Context(), opts, watch.Quiet{})
 		must(t, err)
-		o := o
+		o := finishedIn(o)
 		o.Classifier = retrained.File
-		exact, err := ExactAccuracy(t.Context(), spec, o, nil)
+		measured, err := exact.Measure(t.Context(), spec, o, nil)
 		must(t, err)
-		if retrained.TrainedImages != 180 || retrained.Epochs < 3 || retrained.Underfits() || exact.BalancedAccuracy < 0.9 {
-			t.Error(retrained.Summary(), exact.Text())
+		if retrained.TrainedImages != 180 || retrained.Epochs < 3 || retrained.Underfits() || measured.BalancedAccuracy < 0.9 {
+			t.Error(retrained.Summary(), measured.Text())
 		}
 		o.Classifier = filepath.Join(more, "absent")
-		if _, err := ExactAccuracy(t.Context(), spec, o, nil); err == nil {
+		if _, err := exact.Measure(t.Context(), spec, o, nil); err == nil {
 			t.Error("a classifier that is not there is measured")
 		}
 	})
 	t.Run("copies", func(t *testing.T) {
-		found, err := FindNearest(t.Context(), spec, o, "", nil)
+		found, err := exact.FindNearest(t.Context(), spec, finishedIn(o), "", nil)
 		must(t, err)
 		if len(found.Suspects) > 0 || found.SyntheticImages != 120 || found.NearerToTraining == nil {
 			t.Error(found.Text())
 		}
-		r, err := finishedRun(spec, o, nil)
-		must(t, err)
-		training, heldOut, err := r.splitImages()
-		must(t, err)
+		training, heldOut := preparedRun(t, spec, real).Split(real, dataset.EachImage(real.Len()))
 		planted, folder := barred(t, 30, 5), t.TempDir()
-		copy(planted.Image(7), training.Image(11))
-		copy(planted.Image(8), heldOut.Image(0))
-		must(t, images.WriteNPZ(filepath.Join(folder, samplesFile), planted))
-		found, err = FindNearest(t.Context(), spec, o, folder, nil)
+		copy(planted.Image(7), real.Image(int(training.Images(11)[0])))
+		copy(planted.Image(8), real.Image(int(heldOut.Images(0)[0])))
+		must(t, images.WriteNPZ(filepath.Join(folder, results.ArchiveFile), planted))
+		found, err = exact.FindNearest(t.Context(), spec, finishedIn(o), folder, nil)
 		must(t, err)
 		info, err := os.Stat(filepath.Join(o.Out, "private", "nearest.html"))
 		must(t, err)
@@ -104,4 +104,9 @@ func TestWhatTheOwnerGetsOfAShortRun(t *testing.T) {
 	if names := differing(shared, filesUnder(t, share)); len(names) > 0 {
 		t.Errorf("%v changed in share/", names)
 	}
+}
+
+// finishedIn names the run that Run has carried out with these options.
+func finishedIn(o RunOptions) exact.Options {
+	return exact.Options{Out: o.Out, State: o.State, Data: o.Data}
 }

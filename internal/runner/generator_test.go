@@ -14,7 +14,7 @@ import (
 )
 
 // trained is an adapter away from its start and the mixture before its first step.
-func trained(t testing.TB, r *run) *model {
+func trained(t testing.TB, r *prepared) *model {
 	t.Helper()
 	a, err := r.Generative.Start()
 	if err != nil {
@@ -28,33 +28,18 @@ func trained(t testing.TB, r *run) *model {
 	if err := a.SetFlat(flat); err != nil {
 		t.Fatal(err)
 	}
-	m := &model{Generator: r.generator(a)}
+	m := &model{Generator: newGenerator(r, a)}
 	_, learners, err := r.Learners(false, phase.Coordinator{})
 	must(t, err)
 	if fit, ok := phase.Find[*phase.Fit](learners); ok {
 		file, err := fit.Encode()
 		must(t, err)
-		recipe := r.recipe()
+		recipe := newRecipe(r)
 		fit.Describe(recipe, sampler.Hash(file))
-		m, err = r.newModel(a, *recipe, map[string][]byte{fit.File: file})
+		m, err = newModel(r, a, *recipe, map[string][]byte{fit.File: file})
 		must(t, err)
 	}
 	return m
-}
-
-// saveModel writes such a model as the run's learners would.
-func (r *run) saveModel(m *model) error {
-	r.Spec.Finetune.EMA = 0 // the average is the last weights
-	mechanisms, learners, err := r.Learners(false, phase.Coordinator{})
-	if err != nil {
-		return err
-	}
-	descent := learners[r.TrainerIndex].(*dpsgd.Learner)
-	descent.Weights = m.Adapter.Flat()
-	if err := descent.Apply(0, make([]int32, mechanisms[r.TrainerIndex].Dim)); err != nil { // moves no weight
-		return err
-	}
-	return r.save(context.Background(), learners)
 }
 
 func TestAnImageIsAFunctionOfItsIndex(t *testing.T) {
@@ -63,7 +48,7 @@ func TestAnImageIsAFunctionOfItsIndex(t *testing.T) {
 	for _, kind := range []string{"ddpm", "ddim", "dpm++"} {
 		r.Spec.Sample.Sampler, r.Spec.Sample.Steps = kind, 3
 		images := func(chain []sampler.Link, n, threads int) [][]byte {
-			g := r.generator(m.Adapter)
+			g := newGenerator(r, m.Adapter)
 			g.Chain, g.Threads = chain, threads
 			d, err := g.Sample(context.Background(), n)
 			if err != nil {
@@ -99,7 +84,7 @@ func TestAnImageIsAFunctionOfItsIndex(t *testing.T) {
 
 func TestAdaptersAreOffOutsideTheirTimes(t *testing.T) {
 	r := tinyRun(t)
-	g := r.generator(trained(t, r).Adapter)
+	g := newGenerator(r, trained(t, r).Adapter)
 	d, err := g.Compile()
 	if err != nil {
 		t.Fatal(err)
@@ -108,7 +93,7 @@ func TestAdaptersAreOffOutsideTheirTimes(t *testing.T) {
 		t.Error("time_range [0, 0.8] samples with adapters at all times")
 	}
 	r = tinyRun(t, "time_range: [0, 0.8]", "time_range: [0, 1]", "batch: 16", everyone)
-	if d, err = r.generator(trained(t, r).Adapter).Compile(); err != nil || d.Denoiser.Base != nil {
+	if d, err = newGenerator(r, trained(t, r).Adapter).Compile(); err != nil || d.Denoiser.Base != nil {
 		t.Errorf("time_range [0, 1] needs no plain network (error %v)", err)
 	}
 }
@@ -129,7 +114,7 @@ func TestTrainedWeightsAreOffOutsideTheirTimes(t *testing.T) {
 					a.Tensor(p.Name)[0] += change
 				}
 			}
-			g := r.generator(a)
+			g := newGenerator(r, a)
 			g.Times = times
 			d, err := g.Sample(context.Background(), 1)
 			if err != nil {
@@ -149,7 +134,7 @@ func TestTrainedWeightsAreOffOutsideTheirTimes(t *testing.T) {
 
 func TestPublicClasses(t *testing.T) {
 	r := tinyRun(t)
-	d, err := r.publicModel().Sample(context.Background(), 4)
+	d, err := publicModel(r).Sample(context.Background(), 4)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -160,7 +145,7 @@ func TestPublicClasses(t *testing.T) {
 	if got := []int{d.Label(0), d.Label(1), d.Label(2)}; !slices.Equal(got, []int{0, 1, 0}) {
 		t.Errorf("images of the classes %v", got)
 	}
-	g := r.publicModel()
+	g := publicModel(r)
 	g.Classes = g.Classes[1:]
 	if _, err := g.Sample(context.Background(), 4); err == nil {
 		t.Error("a wrong number of public classes is accepted")
@@ -172,3 +157,18 @@ var (
 	asFull = []string{"adapter: {kind: loda, rank: 2, alpha: 2}", "adapter: {kind: full, targets: [conv_in, time]}"}
 	asLoDA = []string(nil)
 )
+
+// saveModel writes a model of trained as the run's learners would.
+func saveModel(r *prepared, m *model) error {
+	r.Spec.Finetune.EMA = 0 // the average is the last weights
+	mechanisms, learners, err := r.Learners(false, phase.Coordinator{})
+	if err != nil {
+		return err
+	}
+	descent := learners[r.TrainerIndex].(*dpsgd.Learner)
+	descent.Weights = m.Adapter.Flat()
+	if err := descent.Apply(0, make([]int32, mechanisms[r.TrainerIndex].Dim)); err != nil { // moves no weight
+		return err
+	}
+	return saveLearners(context.Background(), r, learners)
+}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
@@ -52,25 +51,21 @@ func (w *pieceworkers) Do(_ context.Context, p fleet.Piece) (fleet.Result, error
 func TestOthersTakeOverThePiecesThatAreLeft(t *testing.T) {
 	for _, first := range []int{100, 3} { // the latter two pieces
 		r := tinyRun(t)
-		var err error
-		r.folder, err = rundir.New(filepath.Join(t.TempDir(), "run"))
-		must(t, err)
-		t.Cleanup(func() { r.folder.Close() })
-		r.timings, err = rundir.LoadTimings(r.folder)
-		must(t, err)
-		r.partial, err = parts.Open(t.TempDir())
+		partial, err := parts.Open(t.TempDir())
 		must(t, err)
 		done := make([]int, 200)
 		staff := []*pieceworkers{{does: first, drawn: done}, {does: 100, drawn: done}}
-		r.workers = &crew.Crew{Provide: func(uint64) (fleet.Fleet, error) {
+		workers := &workerPool{threads: 1, lanes: r.dev.Lanes()}
+		workers.hired = &crew.Crew{Provide: func(uint64) (fleet.Fleet, error) {
 			if staff[0].Replaced() {
 				return staff[1], nil
 			}
 			return staff[0], nil
 		}}
-		times, m := r.measureSampling(), trained(t, r)
+		times, m := samplingClock(r, workers), trained(t, r)
+		d := &dispatcher{workers, partial, r.folder, r.obs}
 		for range 2 { // the second time all are there
-			_, err = r.sampleImages(t.Context(), m, len(done), "images", nil)
+			_, _, err = d.draw(t.Context(), imageOrder{model: m, images: len(done)})
 			must(t, err)
 		}
 		if times(); slices.Min(done) != 1 || slices.Max(done) != 1 {

@@ -15,7 +15,8 @@ import (
 	"github.com/dploda/dploda/internal/crew"
 	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/inputs"
-	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/runner/rundata"
+	"github.com/dploda/dploda/internal/runner/tasks"
 	"github.com/dploda/dploda/internal/statedir"
 )
 
@@ -33,21 +34,22 @@ func (v *verifier) RequireProof(challenge []byte, digest [32]byte) {
 func TestTheProofCoversTheTestImages(t *testing.T) {
 	t.Parallel()
 	spec := directSpec(t, "public: true", "public: false", "{epsilon: 8}", "{epsilon: 8, domain: tiny}", "held_out: 0.4", "test_images: true")
-	r, test, v := &run{opts: onPrivate(t, barred(t, 300, 1))}, barred(t, 30, 2), new(verifier)
-	var err error
-	r.Plan, err = runplan.Resolve(spec)
-	must(t, err)
+	r, test, v := preparedRun(t, spec, barred(t, 300, 1)), barred(t, 30, 2), new(verifier)
+	r.opts = onPrivate(t, r.data.Train.Images)
 	must(t, dataset.WriteIdx(r.opts.Data, dataset.Test, test))
-	must(t, r.openImages())
-	r.opts.Replica = v
-	must(t, r.requireProof())
+	var err error
+	r.data, err = rundata.Source{Spec: spec, Folder: r.opts.Data}.Open()
+	must(t, err)
+	job, err := newJob(r, spec)
+	must(t, err)
+	must(t, (&replicated{replica: v}).requireProof(r, job))
 	var c crew.Challenge
 	must(t, json.Unmarshal(v.challenge, &c))
 	for n, want := range map[int]bool{30: true, 29: false} {
 		must(t, dataset.WriteIdx(r.opts.Data, dataset.Test, first(test, n)))
-		workers, err := new(WorkerTasks).Digests(v.challenge, false)
+		workers, err := new(tasks.Provider).Digests(v.challenge, false)
 		must(t, err)
-		coordinators, err := ImageCheck{Spec: spec, Folder: r.opts.Data}.Digest(c.Key)
+		coordinators, err := rundata.ImageCheck{Spec: spec, Folder: r.opts.Data}.Digest(c.Key)
 		must(t, err)
 		if slices.Contains(workers, v.digest) != want || (coordinators == v.digest) != want {
 			t.Errorf("with %d of 30 test images, acceptance should be %v", n, want)
@@ -80,11 +82,11 @@ func TestImageCheckRefusesConflictsOnlyInNewRuns(t *testing.T) {
 	t.Parallel()
 	spec, dir := smallFolder(t)
 	writeSmallImage(t, filepath.Join(dir, "a"), 12)
-	_, err := ImageCheck{Spec: spec, Folder: dir}.Digest([32]byte{})
+	_, err := rundata.ImageCheck{Spec: spec, Folder: dir}.Digest([32]byte{})
 	if err == nil || !strings.Contains(inputs.ForOwner(err), "Smith12") {
 		t.Errorf("a new run with an image that train/ hides: %v", err)
 	}
-	_, err = ImageCheck{Spec: spec, Folder: dir, Begun: true}.Digest([32]byte{})
+	_, err = rundata.ImageCheck{Spec: spec, Folder: dir, Begun: true}.Digest([32]byte{})
 	must(t, err)
 }
 

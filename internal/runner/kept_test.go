@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/runner/tasks"
 	"github.com/dploda/dploda/internal/storage/tags"
 )
 
@@ -27,22 +28,21 @@ func TestImagesAreDecodedOnce(t *testing.T) {
 	r.Spec.Data.Public = false
 	open := func() dataset.Dataset {
 		t.Helper()
-		images, err := r.reader().Train(r.Spec.Data, r.opts.Data)
+		images, err := newSource(r.Spec, r.opts, newExecutor(r.Spec, r.opts)).Reader.Train(r.Spec.Data, r.opts.Data)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return images
 	}
-	r.train = open()
-	r.units = dataset.EachImage(r.train.Len())
-	r.identity.DataKey = []byte("a key of this run")
+	r.data.Train.Images = open()
+	r.data.Train.Units = dataset.EachImage(r.data.Train.Images.Len())
 	kept := filepath.Join(r.opts.State, "images")
 	info, err := os.Stat(kept)
 	files, _ := os.ReadDir(kept)
 	if err != nil || info.Mode().Perm() != 0o700 || len(files) != 1 {
 		t.Fatalf("%d files are kept: %v, %v", len(files), info, err)
 	}
-	job, err := r.job()
+	job, err := jobOf(r)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +51,7 @@ func TestImagesAreDecodedOnce(t *testing.T) {
 	if err := os.Chtimes(path, long, long); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := new(WorkerTasks).New(job); err != nil {
+	if _, err := new(tasks.Provider).New(job); err != nil {
 		t.Fatal(err)
 	}
 	if info, err := os.Stat(path); err != nil || time.Since(info.ModTime()) > time.Minute {
@@ -61,7 +61,7 @@ func TestImagesAreDecodedOnce(t *testing.T) {
 	if err := os.Chtimes(path, long, long); err != nil {
 		t.Fatal(err)
 	}
-	cluster := &WorkerTasks{FindBase: func(base string) (string, error) { return base, nil }, KeepImages: mine}
+	cluster := &tasks.Provider{FindBase: func(base string) (string, error) { return base, nil }, KeepImages: mine}
 	if _, err := cluster.New(job); err != nil {
 		t.Fatal(err)
 	}
@@ -74,13 +74,13 @@ func TestImagesAreDecodedOnce(t *testing.T) {
 	if err := os.RemoveAll(r.opts.Data); err != nil {
 		t.Fatal(err)
 	}
-	if known, err := dataset.Tags(site.Key(), r.train); err != nil || len(known) != 6 {
+	if known, err := dataset.Tags(site.Key(), r.data.Train.Images); err != nil || len(known) != 6 {
 		t.Errorf("the tags need the files once more: %d, %v", len(known), err)
 	}
 	if r.opts.TestSeed = seed; seed == nil {
 		r.opts.TestSeed = new(uint64)
 	}
-	if r.reader().Kept.Folder != "" {
+	if newSource(r.Spec, r.opts, newExecutor(r.Spec, r.opts)).Reader.Kept.Folder != "" {
 		t.Error("images are kept in test mode")
 	}
 }

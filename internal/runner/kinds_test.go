@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,9 +11,11 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/crew"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/runner/tasks"
 	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/internal/task"
@@ -27,8 +28,6 @@ type withWorkers struct {
 	crew.Replica
 	kind string
 }
-
-func (w withWorkers) Kind() (string, error) { return w.kind, nil }
 
 // TestWhatARunIsComputedOn: what its config names or it began on where there are workers of several
 // kinds, and else what there is.
@@ -64,32 +63,26 @@ func TestWhatARunIsComputedOn(t *testing.T) {
 			for range c.named {
 				r.Spec.Workers.Speeds = append(r.Spec.Workers.Speeds, 1)
 			}
-			kinds, err := r.chooseKinds()
-			if err != nil {
-				t.Fatal(err)
+			r.exec = newExecutor(r.Spec, r.opts)
+			id := draftIdentity(r.Plan, r.data)
+			if cluster, ok := c.cluster.(withWorkers); ok && id.Kinds == nil {
+				id.Kinds = []string{cluster.kind}
 			}
-			if r.folder, err = rundir.Open(filepath.Join(t.TempDir(), "run"), "hash", nil); err != nil {
-				t.Fatal(err)
-			}
-			defer r.folder.Close()
-			r.identity.Kinds = kinds
 			if c.began != nil {
-				r.identity.Kinds = c.began
+				id.Kinds = c.began
 				if err := r.folder.MarkDone(rundir.MarkAdmitted); err != nil {
 					t.Fatal(err)
 				}
 			}
-			r.log = slog.New(slog.DiscardHandler)
-			r.keepKind()
-			err = r.checkKinds()
+			_, kinds, err := chooseDevices(r.session, id)
 			if c.wrong != "" {
 				if err == nil || !strings.Contains(err.Error(), c.wrong) {
 					t.Errorf("error %v, want %q", err, c.wrong)
 				}
 				return
 			}
-			if err != nil || r.arithmetic() != c.want || (r.kindSpeeds() != nil) != strings.Contains(c.want, "+") {
-				t.Errorf("%s with speeds %v, %v; want %s", r.arithmetic(), r.kindSpeeds(), err, c.want)
+			if err != nil || ledger.Arithmetic(kinds) != c.want || (declaredSpeeds(r.Spec.Workers, kinds) != nil) != strings.Contains(c.want, "+") {
+				t.Errorf("%s with speeds %v, %v; want %s", ledger.Arithmetic(kinds), declaredSpeeds(r.Spec.Workers, kinds), err, c.want)
 			}
 		})
 	}
@@ -196,19 +189,11 @@ func TestTheAdapterNamesItsKind(t *testing.T) {
 	for kind, want := range map[string]string{
 		"cuda-sm90-bf16-256": "", "cpu-f32-4": "cpu-f32-4", "cpu-bf16-1": "cpu-bf16-1",
 	} {
-		if r.dev = (called{r.dev, kind}); r.drawnOn() != want {
-			t.Errorf("on %s it names %q, want %q", kind, r.drawnOn(), want)
+		if r.kinds = []string{kind}; drawnOn(r) != want {
+			t.Errorf("on %s it names %q, want %q", kind, drawnOn(r), want)
 		}
 	}
 }
-
-// called passes for a device of another kind.
-type called struct {
-	device.Device
-	kind string
-}
-
-func (c called) Kind() string { return c.kind }
 
 // TestARunGoesOnWithOtherContributions than it was begun with, and says so once. No worker adds its
 // own to those of another version.
@@ -219,7 +204,7 @@ func TestARunGoesOnWithOtherContributions(t *testing.T) {
 	_, err := statedir.RegisterDomain(opts.State, statedir.DomainSpec{Name: "tiny", Epsilon: 9, Delta: 1e-5, Unit: "image", Adjacency: "add-remove"})
 	must(t, err)
 	runUntil(t, 1, opts)
-	path := filepath.Join(opts.Out, identityFile)
+	path := filepath.Join(opts.Out, rundir.IdentityFile)
 	identity, err := os.ReadFile(path)
 	must(t, err)
 	earlier := strings.Replace(string(identity), fmt.Sprintf(`"contributions":%d`, task.Version), `"contributions":3`, 1)
@@ -232,7 +217,7 @@ func TestARunGoesOnWithOtherContributions(t *testing.T) {
 	if n := len(slices.DeleteFunc(said, func(s string) bool { return !strings.HasPrefix(s, told) })); n != 1 {
 		t.Errorf("it was said %d times", n)
 	}
-	_, err = new(WorkerTasks).newTasks(t.Context(), crew.Job{Contributions: 3})
+	_, err = new(tasks.Provider).New([]byte(`{"contributions": 3}`))
 	if want := fmt.Sprintf("computes version %d of an example's contribution, and the coordinator counts on version 3", task.Version); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("a worker of another version: %v, want %q", err, want)
 	}

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/evaluate/exact"
 	"github.com/dploda/dploda/internal/nn/vit/vittest"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/results"
@@ -65,15 +66,15 @@ func TestEachLabelIsScored(t *testing.T) {
 	spec, o := scoredLabels(t)
 	report, err := runAfterCrashes(t, spec, o, phaseScore, 1)
 	must(t, err)
-	exact, err := ExactAccuracy(t.Context(), spec, o, nil)
+	measured, err := exact.Measure(t.Context(), spec, finishedIn(o), nil)
 	must(t, err)
-	t.Log(report.Summary("run"), exact.Text())
-	for _, rows := range []results.Labels{report.Labels, *exact.Labels} {
+	t.Log(report.Summary("run"), measured.Text())
+	for _, rows := range []results.Labels{report.Labels, *measured.Labels} {
 		if len(rows) != 4 || rows[0].Name != "bar" || rows[0].Verdict != results.Carried || rows[1].Verdict != results.FollowsClass || rows[3].Verdict == results.Carried {
 			t.Fatal(rows.Text())
 		}
 	}
-	if noisy, want := report.Labels[2].ByClass.Value, (*exact.Labels)[2].ByClass.Value; noisy == want || math.Abs(noisy-want) > 0.1 || math.Abs(report.Score.Right+report.Score.Wrong-180) > 10 {
+	if noisy, want := report.Labels[2].ByClass.Value, (*measured.Labels)[2].ByClass.Value; noisy == want || math.Abs(noisy-want) > 0.1 || math.Abs(report.Score.Right+report.Score.Wrong-180) > 10 {
 		t.Errorf("the AUC is %v with noise and %v without, and the counts are %+v", noisy, want, report.Score)
 	}
 }
@@ -88,15 +89,15 @@ func TestLabelsWithoutAClassHaveNoAccuracy(t *testing.T) {
 			spec, o := scoredLabels(t, append(changes, ", label: bar", "", "[a, b, c]", "[implicit]", "epochs: 4", "classifiers: []", "images: 96", "images: 48")...)
 			report, err := Run(t.Context(), spec, o, nil)
 			must(t, err)
-			exact, err := ExactAccuracy(t.Context(), spec, o, nil)
+			measured, err := exact.Measure(t.Context(), spec, finishedIn(o), nil)
 			must(t, err)
-			if len(report.Labels) != 3 || report.Unmeasured() != (name == "unscored") || (*exact.Labels)[0].Verdict != results.Carried ||
+			if len(report.Labels) != 3 || report.Unmeasured() != (name == "unscored") || (*measured.Labels)[0].Verdict != results.Carried ||
 				(report.Labels[0].Verdict == results.Carried) == report.Unmeasured() {
-				t.Error(report.Summary("run"), exact.Text())
+				t.Error(report.Summary("run"), measured.Text())
 			}
-			asJSON, err := json.Marshal(exact)
+			asJSON, err := json.Marshal(measured)
 			must(t, err)
-			shown := report.Summary("run") + exact.Text() + string(asJSON) + string(fileOf(t, o.Out, "share", "report.json")) + string(fileOf(t, o.Out, "share", results.PageFile))
+			shown := report.Summary("run") + measured.Text() + string(asJSON) + string(fileOf(t, o.Out, "share", "report.json")) + string(fileOf(t, o.Out, "share", results.PageFile))
 			for _, text := range []string{"accuracy 1", "% accuracy", "recall", "classifies", `accuracy"`, "implicit"} {
 				if strings.Contains(shown, text) {
 					t.Errorf("an output has %q", text)

@@ -26,6 +26,8 @@ import (
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/pretraining"
+	"github.com/dploda/dploda/internal/runner/rundata"
+	"github.com/dploda/dploda/internal/runner/tasks"
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/statedir"
@@ -104,7 +106,7 @@ func TestARunOnLatents(t *testing.T) {
 		}
 	}
 
-	latents, err := encoding{Plan: &runplan.Plan{Run: phase.Run{Base: base}}, dev: choice.Current(), threads: 1}.latents(t.Context(), images)
+	latents, err := rundata.Encoding{Plan: &runplan.Plan{Run: phase.Run{Base: base}}, Device: choice.Current(), Threads: 1}.Latents(t.Context(), images)
 	must(t, err)
 	var secret []byte
 	for _, v := range latents.Values[7][40:44] {
@@ -119,7 +121,7 @@ func TestARunOnLatents(t *testing.T) {
 			return err
 		}))
 	}
-	if !slices.Equal(holders, []string{KeptIn(opts.State).Folder}) {
+	if !slices.Equal(holders, []string{rundata.KeptIn(opts.State).Folder}) {
 		t.Errorf("a private latent lies in %q", holders)
 	}
 }
@@ -136,20 +138,20 @@ func TestKeptLatentsNameWhatMadeThem(t *testing.T) {
 	r, err := runplan.Resolve(spec)
 	must(t, err)
 	var computed int
-	e := encoding{r, choice.Current(), 1, KeptIn(opts.State), opts.Data, func(done, _ int) { computed = done }}
-	sums := func(e encoding, want int) (sums [][]int32) {
+	e := rundata.Encoding{Plan: r, Device: choice.Current(), Threads: 1, Kept: rundata.KeptIn(opts.State), Folder: opts.Data, Progress: func(done, _ int) { computed = done }}
+	sums := func(e rundata.Encoding, want int) (sums [][]int32) {
 		t.Helper()
 		computed = 0
-		latents, err := e.latents(t.Context(), images)
+		latents, err := e.Latents(t.Context(), images)
 		must(t, err)
 		if computed != want {
 			t.Errorf("%d latents were computed, not %d", computed, want)
 		}
-		tasks, err := (&taskFactory{Plan: e.Plan, data: images, latents: latents, units: dataset.EachImage(images.Len()), dev: choice.Current(), threads: 1}).tasks()
+		byPhase, err := (&tasks.Factory{Plan: e.Plan, Data: eachImage(images), Latents: latents, Device: choice.Current(), Threads: 1}).Tasks()
 		must(t, err)
 		for _, m := range r.Mechanisms {
 			sum := make([]int32, m.Dim+1)
-			must(t, tasks[m.Phase].Accumulate(t.Context(), 0, [32]byte{1}, []uint32{3, 17}, sum))
+			must(t, byPhase[m.Phase].Accumulate(t.Context(), 0, [32]byte{1}, []uint32{3, 17}, sum))
 			sums = append(sums, sum)
 		}
 		return sums
@@ -159,7 +161,7 @@ func TestKeptLatentsNameWhatMadeThem(t *testing.T) {
 		t.Error("kept latents give other integers")
 	}
 	other := e
-	other.dev = otherKind{e.dev}
+	other.Device = otherKind{e.Device}
 	sums(other, images.Len())
 	other = e
 	other.Plan, err = runplan.ResolveAt(spec, latentBase(t, 0.5))
@@ -169,7 +171,7 @@ func TestKeptLatentsNameWhatMadeThem(t *testing.T) {
 			t.Errorf("%s does not depend on the latents", r.Mechanisms[phase].Phase)
 		}
 	}
-	kept, _ := filepath.Glob(filepath.Join(e.kept.Folder, "*"))
+	kept, _ := filepath.Glob(filepath.Join(e.Kept.Folder, "*"))
 	if head := fmt.Sprintf(", contributions %d, ", task.Version); len(kept) != 3 || !bytes.Contains(fileOf(t, kept[0]), []byte(head)) {
 		t.Errorf("kept are %q, without %q", kept, head)
 	}
@@ -183,12 +185,12 @@ func TestALatentThatIsNoNumberAddsNothing(t *testing.T) {
 	latents := r.BlankLatents(images.Len())
 	latents.Values[1] = slices.Clone(latents.Values[0])
 	latents.Values[1][5] = float32(math.NaN())
-	tasks, err := (&taskFactory{Plan: r, data: images, latents: latents, units: dataset.EachImage(images.Len()), dev: choice.Current(), threads: 1}).tasks()
+	byPhase, err := (&tasks.Factory{Plan: r, Data: eachImage(images), Latents: latents, Device: choice.Current(), Threads: 1}).Tasks()
 	must(t, err)
 	for _, m := range r.Mechanisms {
 		with, without := make([]int32, m.Dim+1), make([]int32, m.Dim+1)
-		must(t, tasks[m.Phase].Accumulate(t.Context(), 0, [32]byte{1}, []uint32{0, 1, 2}, with))
-		must(t, tasks[m.Phase].Accumulate(t.Context(), 0, [32]byte{1}, []uint32{0, 2}, without))
+		must(t, byPhase[m.Phase].Accumulate(t.Context(), 0, [32]byte{1}, []uint32{0, 1, 2}, with))
+		must(t, byPhase[m.Phase].Accumulate(t.Context(), 0, [32]byte{1}, []uint32{0, 2}, without))
 		if !slices.Equal(with[:m.Dim], without[:m.Dim]) || slices.Max(with[:m.Dim]) == 0 {
 			t.Errorf("%s: it changes the sum, or the others add nothing either", m.Phase)
 		}
@@ -229,22 +231,17 @@ func TestPlansCountLatents(t *testing.T) {
 // TestAWorkerEncodesOnlyWhileThatIsOfUse: not once its process is to end, and not for a run that has
 // taken its private steps.
 func TestAWorkerEncodesOnlyWhileThatIsOfUse(t *testing.T) {
-	spec, opts, _ := latentRun(t)
-	r := &run{opts: opts}
-	var err error
-	r.Plan, err = runplan.Resolve(spec)
-	must(t, err)
-	r.folder, err = rundir.Open(opts.Out, spec.Hash(), spec.Resolved())
-	must(t, err)
-	defer r.folder.Close()
+	spec, opts, images := latentRun(t)
+	r := preparedRun(t, spec, images)
+	r.opts = opts
 	ended, end := context.WithCancel(t.Context())
 	end()
-	if _, err := (&WorkerTasks{Process: ended}).New(jobOnFolder(t, r)); !errors.Is(err, context.Canceled) {
+	if _, err := (&tasks.Provider{Process: ended}).New(jobOnFolder(t, r)); !errors.Is(err, context.Canceled) {
 		t.Errorf("a worker that is to end: %v", err)
 	}
 	must(t, r.folder.MarkDone(rundir.StageFinetune))
-	if tasks, err := (&WorkerTasks{Process: ended}).New(jobOnFolder(t, r)); err != nil || tasks[phaseSample] == nil || tasks[phaseFinetune] != nil {
-		t.Errorf("after the private steps: %v, %v", tasks, err)
+	if byPhase, err := (&tasks.Provider{Process: ended}).New(jobOnFolder(t, r)); err != nil || byPhase[tasks.PhaseSample] == nil || byPhase[phaseFinetune] != nil {
+		t.Errorf("after the private steps: %v, %v", byPhase, err)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/runner/rundata"
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
@@ -91,9 +92,9 @@ func TestAParallelScoreReadsNoTrainingFile(t *testing.T) {
 		}
 		return o
 	}
-	r := &run{train: named(barred(t, 30, 1), "train/")}
+	train := named(barred(t, 30, 1), "train/")
 	oneCopy := barred(t, 9, 2)
-	copy(oneCopy.Image(0), r.train.Image(0))
+	copy(oneCopy.Image(0), train.Image(0))
 	oneFile := named(oneCopy, "test/")
 	oneFile.Names[0] = "train/0"
 	for name, c := range map[string]struct {
@@ -102,10 +103,9 @@ func TestAParallelScoreReadsNoTrainingFile(t *testing.T) {
 		refused bool
 	}{
 		"others": {barred(t, 9, 2), 0, false}, "a copy": {named(oneCopy, "test/"), 1, false},
-		"a file in both splits": {oneFile, 1, true}, "an array in both splits": {first(r.train, 7), 7, true},
+		"a file in both splits": {oneFile, 1, true}, "an array in both splits": {first(train, 7), 7, true},
 	} {
-		r.scored = &testSplit{images: c.test}
-		if n, err := copies(c.test, r.train), r.checkDisjoint(); n != c.copies || (err != nil) != c.refused {
+		if n, err := rundata.CheckDisjoint(c.test, train); n != c.copies || (err != nil) != c.refused {
 			t.Errorf("%s: %d copies, %v", name, n, err)
 		}
 	}

@@ -3,43 +3,36 @@ package runner
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/evaluate"
+	"github.com/dploda/dploda/internal/runner/tasks"
+	"github.com/dploda/dploda/worker"
 )
-
-func tinyFactory(t *testing.T, r *run) *taskFactory {
-	t.Helper()
-	return &taskFactory{
-		Plan: r.Plan, data: r.train, units: dataset.EachImage(r.train.Len()), dev: r.dev, threads: 1,
-	}
-}
 
 // TestAPartIsThatOfTheWhole: a worker that was told what to draw from draws the
 // images that the run itself would.
 func TestAPartIsThatOfTheWhole(t *testing.T) {
 	r := tinyRun(t)
 	m := trained(t, r)
-	alone, err := r.ablated(m, false)
+	alone, err := ablated(r, m, false)
 	must(t, err)
 	for name, g := range map[string]*model{"all": m, "adapter": alone} {
 		whole, err := g.Sample(context.Background(), 9)
 		if err != nil {
 			t.Fatal(err)
 		}
-		parameters, err := encodeSampling(g)
+		parameters, err := g.parameters()
 		if err != nil {
 			t.Fatal(err)
 		}
-		task := &sampleTask{factory: tinyFactory(t, r)}
+		task := samplingTask(t, r)
 		if err := task.SetParameters(parameters); err != nil {
 			t.Fatal(err)
 		}
-		part, err := task.Do(context.Background(), append(span(4, 7), span(1, 2)...))
+		part, err := task.Do(context.Background(), append(tasks.Span(4, 7), tasks.Span(1, 2)...))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -48,7 +41,7 @@ func TestAPartIsThatOfTheWhole(t *testing.T) {
 				t.Errorf("%s: image %d differs", name, index)
 			}
 		}
-		for _, body := range [][]byte{nil, span(7, 7), span(7, 4), span(0, 1<<40)} {
+		for _, body := range [][]byte{nil, tasks.Span(7, 7), tasks.Span(7, 4), tasks.Span(0, 1<<40)} {
 			if _, err := task.Do(context.Background(), body); err == nil {
 				t.Errorf("the part %v was drawn", body)
 			}
@@ -69,22 +62,22 @@ func TestImagesOfADivergedNetworkAreBlack(t *testing.T) {
 		weights[i] = 1e30
 	}
 	must(t, m.Adapter.SetFlat(weights))
-	parameters, err := encodeSampling(m)
+	parameters, err := m.parameters()
 	must(t, err)
-	task := &sampleTask{factory: tinyFactory(t, r)}
+	task := samplingTask(t, r)
 	must(t, task.SetParameters(parameters))
-	if part, err := task.Do(context.Background(), span(0, 3)); len(part) > 0 || err != nil {
+	if part, err := task.Do(context.Background(), tasks.Span(0, 3)); len(part) > 0 || err != nil {
 		t.Errorf("a network without numbers draws %d bytes, %v", len(part), err)
 	}
 }
 
 func TestAWorkerEncodesPNGFiles(t *testing.T) {
 	r := tinyRun(t)
-	parameters, err := encodeSampling(trained(t, r))
+	parameters, err := trained(t, r).parameters()
 	must(t, err)
-	task := &sampleTask{factory: tinyFactory(t, r)}
+	task := samplingTask(t, r)
 	must(t, task.SetParameters(parameters))
-	piece := slices.Concat(pngPiece, make([]uint8, 3*r.Base.Codec().Size()))
+	piece := slices.Concat(tasks.PNGPiece, make([]uint8, 3*r.Base.Codec().Size()))
 	if batch, err := task.Do(t.Context(), piece); err != nil || bytes.Count(batch, []byte("\x89PNG")) != 3 {
 		t.Errorf("three images give %q, %v", batch, err)
 	}
@@ -115,41 +108,15 @@ func TestWorkersGetProbabilities(t *testing.T) {
 	}
 }
 
-// TestPrivateImagesAreNotJudged: without data.public no piece of work reaches the
-// real images.
-func TestPrivateImagesAreNotJudged(t *testing.T) {
-	r := tinyRun(t)
-	drawn := tinyImages(t, 12, 4)
-	sets, err := evaluate.EncodeSets(map[string]dataset.Dataset{"drawn": drawn})
-	if err != nil {
-		t.Fatal(err)
-	}
-	task := &evaluate.Task{Run: &r.Run, Worker: *r.PublicWorker(r.train, r.dev, 1)}
-	decoded, err := evaluate.DecodeSets(sets)
+// samplingTask is that of a worker of the run.
+func samplingTask(t *testing.T, r *prepared) interface {
+	worker.Task
+	worker.Doer
+} {
+	all, err := tasksOf(r)
 	must(t, err)
-	if err := task.SetParameters(sets); err != nil {
-		t.Fatal(err)
-	}
-	for i := range drawn.Len() {
-		if got := decoded["drawn"]; !bytes.Equal(got.Image(i), drawn.Image(i)) || got.Label(i) != drawn.Label(i) {
-			t.Fatalf("image %d differs", i)
-		}
-	}
-	do := func(w evaluate.Training) ([]byte, error) {
-		body, err := json.Marshal(w)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return task.Do(context.Background(), body)
-	}
-	for _, w := range []evaluate.Training{
-		{Set: evaluate.RealImages, First: 5, Score: evaluate.ScoreReport, Network: "cnn"}, {Set: evaluate.RealImages, First: 5, Score: evaluate.ScorePlain}, {Set: "drawn", First: 5, Score: evaluate.ScorePlain}, {Set: "drawn", First: 5, Score: evaluate.ScoreMapped},
-	} {
-		if _, err := do(w); err == nil || !strings.Contains(err.Error(), "declared public") {
-			t.Errorf("%+v: %v", w, err)
-		}
-	}
-	if err := task.SetParameters(sets[:len(sets)-1]); err == nil {
-		t.Error("images that are cut off were taken")
-	}
+	return all[tasks.PhaseSample].(interface {
+		worker.Task
+		worker.Doer
+	})
 }

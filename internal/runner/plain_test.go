@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"context"
 	"testing"
 
 	"github.com/dploda/dploda/internal/audit/specimen"
@@ -9,7 +8,6 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/testkit/testtier"
-	"github.com/dploda/dploda/internal/watch"
 )
 
 // TestPlainRunOnABaseWithAPrototypeChannel: plain DP-LoDA leaves the channel
@@ -27,8 +25,7 @@ func TestPlainRunOnABaseWithAPrototypeChannel(t *testing.T) {
 	if !resolved.Base.PrototypeChannel() || len(resolved.Mechanisms) != 1 {
 		t.Fatalf("the demo's base has a prototype channel: %v; mechanisms: %d, want 1", resolved.Base.PrototypeChannel(), len(resolved.Mechanisms))
 	}
-	r := &run{Plan: resolved, obs: watch.Quiet{}, dev: choice.Current()}
-	if err := r.probe(context.Background()); err != nil {
+	if err := probe(t.Context(), resolved, choice.Current(), 1); err != nil {
 		t.Error(err)
 	}
 }
@@ -57,8 +54,7 @@ func TestProbePassesEverySoundSetting(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			r := &run{Plan: resolved, obs: watch.Quiet{}, dev: choice.Current()}
-			if err := r.probe(context.Background()); err != nil {
+			if err := probe(t.Context(), resolved, choice.Current(), 1); err != nil {
 				t.Error(err)
 			}
 		})

@@ -17,7 +17,6 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/format/images"
-	"github.com/dploda/dploda/internal/parts"
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/storage/rundir"
@@ -195,20 +194,13 @@ func TestImageBytesBoundsAnArchive(t *testing.T) {
 // TestNoImagesAreDrawnWithoutRoom: hours of drawing ended at a full disk, and began again on the
 // next coordinator's.
 func TestNoImagesAreDrawnWithoutRoom(t *testing.T) {
-	resolved, err := runplan.Resolve(tinySpec(t))
-	must(t, err)
-	f, err := rundir.New(filepath.Join(t.TempDir(), "run"))
-	must(t, err)
-	defer f.Close()
-	r := &run{Plan: resolved, folder: f}
-	r.partial, err = parts.Open(t.TempDir())
-	must(t, err)
-	must(t, r.checkDisk(0))
+	r := tinyRun(t)
+	must(t, checkStart(r.session))
 	r.Spec.Sample.Images = 1 << 40
-	if err := r.sampleStage(t.Context(), nil); !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "make room") {
+	if _, err := sampleStage(t.Context(), r, nil, new(model)); !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "make room") {
 		t.Errorf("got %v", err)
 	}
-	if err := r.prepare(t.Context()); !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "lower sample.images") {
+	if _, err := prepareStage(t.Context(), r.session); !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "lower sample.images") {
 		t.Errorf("before the first charge: %v", err)
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/crew"
 	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/storage/disk"
@@ -51,8 +50,8 @@ func TestACoordinatorKeepsTheDetailsOfARefusal(t *testing.T) {
 	folder, err := rundir.New(t.TempDir())
 	must(t, err)
 	defer folder.Close()
-	r := &run{folder: folder, opts: RunOptions{Replica: struct{ crew.Replica }{}}}
-	said := r.refused(&owner.Error{Public: "refused", Summary: "secret cause", Detail: "secret name"}).Error()
+	s := &session{folder: folder, exec: new(replicated)}
+	said := tidyRefusal(s, &owner.Error{Public: "refused", Summary: "secret cause", Detail: "secret name"}).Error()
 	kept, err := os.ReadFile(folder.Private(owner.NotesFile))
 	if err != nil || !strings.Contains(string(kept), "secret name") || strings.Contains(said, "secret") || !strings.Contains(said, owner.NotesFile) {
 		t.Errorf("it says %q and keeps %q (%v)", said, kept, err)

@@ -4,33 +4,17 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/nn/autoencoder"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/runner/rundata"
 	"github.com/dploda/dploda/internal/runplan"
 )
-
-// Preflight returns the refusal, if any, that Run would give because of the training images. It
-// makes no run folder and charges nothing. The error tells of private images: it is for their owner.
-func Preflight(ctx context.Context, spec *config.RunSpec, opts RunOptions) error {
-	resolved, err := runplan.ResolveAt(spec, cmp.Or(opts.Base, spec.Base))
-	if err != nil {
-		return err
-	}
-	r := &run{Plan: resolved, opts: opts, dev: choice.Current()}
-	if err := r.openImages(); err != nil {
-		return err
-	}
-	if err := cmp.Or(r.checkShape("images", r.train), r.checkUnits(), r.checkData()); err != nil {
-		return err
-	}
-	return r.checkPhases(ctx)
-}
 
 // probeExamples is the number of random public images of a probe's step.
 const probeExamples = 16
@@ -43,17 +27,14 @@ const probeExamples = 16
 // catches adapters that would never train, and a device that keeps a trace of
 // the steps before. It takes the memory of a worker of this process, so that a device
 // without room for one refuses the run before the ledger knows it.
-func (r *run) probe(ctx context.Context) error {
+func probe(ctx context.Context, r *runplan.Plan, dev device.Device, threads int) error {
 	images := runplan.RandomImages(r.Base.Codec().Image, r.Classes, probeExamples)
-	w := r.PublicWorker(images, r.dev, 1)
+	w := r.PublicWorker(images, dev, threads)
 	var err error
-	if w.Latents, err = r.tryAutoencoder(ctx, images); err != nil {
+	if w.Latents, err = tryAutoencoder(ctx, r, dev, images); err != nil {
 		return err
 	}
-	if r.opts.Replica == nil {
-		w.Threads = runplan.Threads(r.Spec.Workers)
-	}
-	finest := *r.Plan // a grid with headroom could round a small gradient to zero
+	finest := *r // a grid with headroom could round a small gradient to zero
 	finest.Mechanisms = r.Calibrated
 	gradient, learner, err := finest.StartTraining(w)
 	if err != nil {
@@ -86,20 +67,20 @@ func (r *run) probe(ctx context.Context) error {
 		return err
 	}
 	if !slices.Equal(again, first) {
-		return fmt.Errorf("the probe found that the frozen base changes on device %s, or that its steps are not reproducible; nothing private was touched", r.dev.Kind())
+		return fmt.Errorf("the probe found that the frozen base changes on device %s, or that its steps are not reproducible; nothing private was touched", dev.Kind())
 	}
 	list, err := r.Network.List()
 	if err != nil {
 		return err
 	}
-	return checkProbe(list, first, second, r.dev)
+	return checkProbe(list, first, second, dev)
 }
 
 // probeStep is how far the probe moves each weight, whatever optimizer and
 // learning rate the run has.
 const probeStep = 0.03
 
-// downhill is the weights after a step of one size against the gradient's
+// downhill returns the weights after a step of one size against the gradient's
 // signs.
 func downhill(weights []float32, gradient []int32) []float32 {
 	out := slices.Clone(weights)
@@ -126,19 +107,26 @@ func checkProbe(list *device.OpList, first, second []int32, dev device.Device) e
 	return nil
 }
 
-// checkPhases refuses, before the ledger knows the run, what a phase cannot do on this machine,
-// and public images that are not public.
-func (r *run) checkPhases(ctx context.Context) error {
-	images := runplan.RandomImages(r.Base.Codec().Image, r.Classes, probeExamples)
-	for _, p := range r.Phases {
-		if c, ok := p.(phase.Checker); ok {
-			if err := c.Check(ctx, r.PublicWorker(images, r.dev, 1)); err != nil {
-				return err
-			}
+// tryAutoencoder takes public images to their latents and one of these back, so that an autoencoder
+// that fails, or a device without room for it, is known before the budget is spent.
+func tryAutoencoder(ctx context.Context, r *runplan.Plan, dev device.Device, public dataset.Dataset) (*autoencoder.Latents, error) {
+	latents, err := rundata.Encoding{Plan: r, Device: dev, Threads: 1}.Latents(ctx, public)
+	if latents == nil || err != nil {
+		return nil, err
+	}
+	for _, z := range latents.Values {
+		if slices.ContainsFunc(z, func(v float32) bool { return math.IsNaN(float64(v - v)) }) {
+			return nil, fmt.Errorf("the probe found that the autoencoder of base %s makes latents that are no numbers: "+
+				"its weights are damaged; nothing private was touched", r.Base.Source)
 		}
 	}
-	if err := r.checkHandedOut(); err != nil {
-		return fmt.Errorf("the public images of base %s: %w", r.Base.Source, err)
+	decoder, err := r.Base.Autoencoder.Decoder(dev, 1, r.Base.Codec().Image)
+	if err == nil {
+		err = decoder.Decode(ctx, latents.Values[:1], func(int, []uint8) {})
 	}
-	return nil
+	if err != nil {
+		return nil, fmt.Errorf("the probe could not decode an image of base %s, and nothing private was touched: %w",
+			r.Base.Source, err)
+	}
+	return latents, nil
 }

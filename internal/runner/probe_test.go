@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -59,7 +58,7 @@ func TestProbe(t *testing.T) {
 			if tc.fault != nil {
 				r.dev = faulty{r.dev, tc.fault}
 			}
-			err := r.probe(context.Background())
+			err := probe(t.Context(), r.Plan, r.dev, newExecutor(r.Spec, r.opts).profile().probeThreads)
 			if tc.want == "" && err != nil {
 				t.Error(err)
 			}
@@ -75,7 +74,7 @@ func TestProbePassesEveryAdapter(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"lora, rank: 2, alpha: 1", "full", "none, targets: []", "loda, rank: 1, alpha: 1, nonlinearity: relu"} {
 		r := tinyRun(t, "loda, rank: 2, alpha: 2", kind, "batch: 16", everyone)
-		if err := r.probe(context.Background()); err != nil {
+		if err := probe(t.Context(), r.Plan, r.dev, newExecutor(r.Spec, r.opts).profile().probeThreads); err != nil {
 			t.Errorf("%s: %v", kind, err)
 		}
 	}
@@ -108,16 +107,8 @@ func TestProbeTakesAWorkersMemory(t *testing.T) {
 	for threads, fits := range map[int]bool{1: true, 2: false} {
 		r := tinyRun(t)
 		r.dev, r.Spec.Workers.Threads = crowded{r.dev}, threads
-		if err := r.probe(context.Background()); (err == nil) != fits {
+		if err := probe(t.Context(), r.Plan, r.dev, newExecutor(r.Spec, r.opts).profile().probeThreads); (err == nil) != fits {
 			t.Errorf("%d threads of a worker and room for one: %v", threads, err)
 		}
-	}
-}
-
-func TestProbeTouchesNoPrivateImage(t *testing.T) {
-	r := tinyRun(t)
-	r.train, r.test = nil, nil // to touch them is to crash
-	if err := r.probe(context.Background()); err != nil {
-		t.Error(err)
 	}
 }

@@ -20,7 +20,7 @@ import (
 // watcher turns the coordinator's progress into metrics and what a person
 // sees: released values, settings and smoothed rates only.
 type watcher struct {
-	*run
+	*prepared
 	metrics     *rundir.Metrics
 	events      *tfevents.File
 	eventsLate  bool // they lack a step, and are completed by the next opening
@@ -105,22 +105,22 @@ func (w *watcher) end() {
 	}
 }
 
-// epsilon is what the ledger was charged so far; nil in test mode.
+// epsilon returns what the ledger was charged so far; nil in test mode.
 func (w *watcher) epsilon() (*float64, error) {
 	all := w.coordinator.Ledger()
 	if w.opts.Spent != nil {
 		w.opts.Spent(all)
 	}
-	view, ok := all.Run(ledger.RunID(w.identity.RunID))
+	view, ok := all.Run(w.runID())
 	if !ok {
 		return nil, fmt.Errorf("the ledger does not know this run")
 	}
 	return w.epsilonOf(view)
 }
 
-// epsilonOf is what a run was charged by this view of it.
+// epsilonOf returns what a run was charged by this view of it.
 func (w *watcher) epsilonOf(view ledger.RunView) (*float64, error) {
-	if w.opts.TestSeed != nil {
+	if w.testMode() {
 		return nil, nil
 	}
 	if w.accountant == nil {
@@ -144,7 +144,7 @@ func (w *watcher) epsilonOf(view ledger.RunView) (*float64, error) {
 // phase that none tells of yet, be it that a process was killed before it wrote them or that
 // other replicas took them.
 func (w *watcher) record(phase string, committed int) {
-	view, ok := w.coordinator.Ledger().Run(ledger.RunID(w.identity.RunID))
+	view, ok := w.coordinator.Ledger().Run(w.runID())
 	if !ok {
 		w.err = errors.New("the ledger does not know this run")
 		return
@@ -183,7 +183,7 @@ func (w *watcher) record(phase string, committed int) {
 	}
 }
 
-// missed is the line of a step that this process did not observe, as far as ledger and history
+// missed returns the line of a step that this process did not observe, as far as ledger and history
 // tell; false if they tell nothing of it.
 func (w *watcher) missed(view ledger.RunView, phase, step, charges int) (line metrics.Line, ok bool) {
 	line.Phase, line.PhaseStep, line.Charges = w.Mechanisms[phase].Phase, step, charges

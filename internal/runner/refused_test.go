@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/statedir"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/pretrained"
@@ -115,15 +116,15 @@ func TestAMovedRunGoesOn(t *testing.T) {
 // so, and not that the base has changed.
 func TestOverlookedScheduler(t *testing.T) {
 	base := &pretrained.Base{Hash: "one", Source: "unet", Traits: pretrained.Traits{}.WithoutScheduler()}
-	r := &run{Plan: &runplan.Plan{Run: phase.Run{Base: base}}}
-	r.identity.Base = runplan.BaseDigest(base)
-	must(t, r.sameBase())
+	r := &runplan.Plan{Run: phase.Run{Base: base}}
+	id := &rundir.Identity{Base: runplan.BaseDigest(base)}
+	must(t, checkSameBase(r, id))
 	base.Traits.Prediction = diffusion.Velocity
-	if err := r.sameBase(); err == nil || !strings.Contains(err.Error(), "this run overlooked the scheduler of base unet") {
+	if err := checkSameBase(r, id); err == nil || !strings.Contains(err.Error(), "this run overlooked the scheduler of base unet") {
 		t.Error(err)
 	}
 	base.Hash = "another"
-	if err := r.sameBase(); err == nil || !strings.Contains(err.Error(), "is not what it was when this run began") {
+	if err := checkSameBase(r, id); err == nil || !strings.Contains(err.Error(), "is not what it was when this run began") {
 		t.Error(err)
 	}
 }

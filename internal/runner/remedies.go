@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/runner/rundata"
 	"github.com/dploda/dploda/internal/setup/admission"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
@@ -73,56 +73,47 @@ func remedyForOtherConfig(err error, folder string, spec *config.RunSpec) error 
 }
 
 // remedyForBudget rewords a refusal by the budget, if an earlier run may make this one needless.
-func (r *run) remedyForBudget(err error, state string) error {
+func remedyForBudget(err error, p *prepared, state string) error {
 	if !errors.Is(err, ledger.ErrBudget) {
 		return err
 	}
-	if r.opts.Replica != nil {
-		return admission.WithEarlierRuns(err, r.opts.Replica.Store().View(), r.Plan)
-	}
-	view, parent := admission.SiteLedger(state), filepath.Dir(filepath.Clean(r.opts.Out))
+	view, parent := admission.SiteLedger(state), filepath.Dir(filepath.Clean(p.opts.Out))
 	neighbours, _ := os.ReadDir(parent) // without them, the ledger alone is asked
 	for _, neighbour := range neighbours {
 		folder := filepath.Join(parent, neighbour.Name())
-		id, _ := identityIn(folder)
-		if earlier, known := view.Run(id.RunID); !known || earlier.Closed || id.Base != r.identity.Base {
+		id, _ := rundir.ReadIdentity(folder)
+		if earlier, known := view.Run(id.RunID); !known || earlier.Closed || id.Base != p.identity.Base {
 			continue
 		}
-		images := dataset.Fingerprint(id.DataKey, r.train, r.units)
-		if commands, ok := postProcessing(folder, r.Spec); ok && r.Generative != nil && bytes.Equal(images[:], id.Fingerprint) {
+		sameImages := bytes.Equal(p.data.Train.Fingerprint(id.DataKey), id.Fingerprint)
+		if commands, ok := postProcessing(folder, p.Spec); ok && p.Generative != nil && sameImages {
 			return fmt.Errorf("%w, but %s", ledger.ErrBudget, reuse(folder, commands))
 		}
 	}
 	for _, earlier := range view.Runs {
-		if admission.Unfinished(earlier) && fmt.Sprintf("%x", earlier.Admit.Spec[:]) == r.Spec.Hash() {
+		if admission.Unfinished(earlier) && fmt.Sprintf("%x", earlier.Admit.Spec[:]) == p.Spec.Hash() {
 			return fmt.Errorf("%w, since run %s of the same config is unfinished and holds it. That run's folder is not %s: to resume it at no further ε, "+
 				"repeat the command in the directory where it began, or name its folder with --out. Only if the folder is lost, 'dploda ledger close %[2]s' ends the run for good",
-				ledger.ErrBudget, earlier.Admit.Run, r.opts.Out)
+				ledger.ErrBudget, earlier.Admit.Run, p.opts.Out)
 		}
 	}
-	return admission.WithEarlierRuns(err, view, r.Plan)
+	return admission.WithEarlierRuns(err, view, p.Plan)
 }
 
 // remedyForOtherImages names the earlier manifest that the run began with, if there is one.
-func (r *run) remedyForOtherImages() string {
-	anew := "begin a new run with another --out"
-	if r.opts.Replica != nil {
-		anew = "begin a new run with 'dploda submit --again'"
+func remedyForOtherImages(id *rundir.Identity, source rundata.Source, beginAnew string) string {
+	spec := *source.Spec
+	if spec.Data.Manifest == "" {
+		return "restore the data folder, or " + beginAnew
 	}
-	if r.Spec.Data.Manifest == "" {
-		return "restore the data folder, or " + anew
-	}
-	folder, _ := inputs.Folder(r.Spec.Data, r.opts.Data) // the images were read from it
-	data, reader := r.Spec.Data, r.reader()
-	current := inputs.ManifestFile(data, folder)
-	for _, data.Manifest = range inputs.EarlierManifests(current) {
-		images, err := reader.Train(data, r.opts.Data)
-		if err != nil {
-			continue
-		}
-		if units, err := reader.Units(data, r.opts.Data, images); err == nil && r.beganWith(images, units) {
-			return fmt.Sprintf("its manifest has been written again since. To resume it at no further ε, copy %s back to %s", data.Manifest, current)
+	folder, _ := inputs.Folder(spec.Data, source.Folder) // the images were read from it
+	current := inputs.ManifestFile(spec.Data, folder)
+	source.Spec = &spec
+	for _, spec.Data.Manifest = range inputs.EarlierManifests(current) {
+		if data, err := source.Open(); err == nil && bytes.Equal(data.Train.Fingerprint(id.DataKey), id.Fingerprint) {
+			return fmt.Sprintf("its manifest has been written again since. To resume it at no further ε, copy %s back to %s",
+				spec.Data.Manifest, current)
 		}
 	}
-	return "restore the data folder and the manifest, or " + anew
+	return "restore the data folder and the manifest, or " + beginAnew
 }

@@ -82,16 +82,11 @@ func TestTimesWithoutWorkersAreNotMeasured(t *testing.T) {
 	}{{false, nil, false}, {false, staff{}, false}, {false, staff{ready: []string{"w1"}}, true}, {true, nil, true}} {
 		r := tinyRun(t)
 		r.Spec.Data.Public = tc.public
-		var err error
-		r.folder, err = rundir.New(filepath.Join(t.TempDir(), "run"))
-		must(t, err)
-		t.Cleanup(func() { r.folder.Close() })
-		r.timings, err = rundir.LoadTimings(r.folder)
-		must(t, err)
+		workers := new(workerPool)
 		if tc.fleet != nil {
-			r.workers = &crew.Crew{Provide: coordinator.Only(tc.fleet)}
+			workers.hired = &crew.Crew{Provide: coordinator.Only(tc.fleet)}
 		}
-		r.measureSampling()()
+		samplingClock(r, workers)()
 		if _, got := r.timings.Seconds[rundir.StageSample]; got != tc.want {
 			t.Errorf("%+v: measured %v", tc, got)
 		}
@@ -102,13 +97,7 @@ func TestTimesWithoutWorkersAreNotMeasured(t *testing.T) {
 func TestTimesOfWaitingForWorkersAreNotMeasured(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := tinyRun(t)
-		var err error
-		r.folder, err = rundir.New(filepath.Join(t.TempDir(), "run"))
-		must(t, err)
-		defer r.folder.Close()
-		r.timings, err = rundir.LoadTimings(r.folder)
-		must(t, err)
-		w := &watcher{run: r}
+		w := &watcher{prepared: r}
 		w.begin(coordinator.Progress{Phase: phaseFinetune})
 		for _, p := range []struct {
 			coordinator.Progress
@@ -149,10 +138,6 @@ func TestTimesOfWaitingForWorkersAreNotMeasured(t *testing.T) {
 func TestStatementNamesEarlierRuns(t *testing.T) {
 	t.Parallel()
 	r := tinyRun(t)
-	var err error
-	r.folder, err = rundir.New(filepath.Join(t.TempDir(), "run"))
-	must(t, err)
-	t.Cleanup(func() { r.folder.Close() })
 	view := domaintest.Ledger(t, ledger.Budget{EpsilonMicro: 2_500_000, DeltaNumerator: 1, DeltaExponent: 5}).View()
 	base := *r.Base
 	r.Base = &base

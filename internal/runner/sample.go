@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 	"syscall"
@@ -12,101 +13,106 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/internal/crew"
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/parts"
+	"github.com/dploda/dploda/internal/runner/tasks"
+	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/pipeline/results"
 )
 
-// publicModel samples from the base under its own public classes.
-func (r *run) publicModel() *model {
-	return &model{Generator: r.WithPublicClasses(r.generator(nil))}
+// samples are a run's synthetic images, and the model that drew them.
+type samples struct {
+	model *model
+	count int
+	// inMemory holds the images if this process has drawn or read them; see read.
+	inMemory dataset.Dataset
 }
 
-// checkDisk refuses to draw images that there is no room for: as parts, as files, which take about
-// as much as an archive, and on a coordinator as an archive too. stored is what parts take already.
-func (r *run) checkDisk(stored uint64) error {
-	need := uint64(r.SyntheticImages()) * uint64(r.ImageBytes())
-	if r.opts.Replica != nil {
-		need *= 2
+// sampleStage draws the synthetic images into share/. It returns nil for a nil model.
+func sampleStage(ctx context.Context, p *prepared, workers *workerPool, m *model) (_ *samples, err error) {
+	if m == nil {
+		return nil, nil
 	}
-	need += uint64(r.SyntheticImages()) * uint64(r.Base.Codec().Size())
-	need -= min(need, stored)
-	free, err := checkpoint.Room(r.folder.Path())
-	if err != nil || free >= need {
-		return err
-	}
-	return fmt.Errorf("%s may need %d MiB, and %d are free in %s: make room (%w)", terminal.Count(r.SyntheticImages(), "image"), need>>20, free>>20, r.folder.Path(), syscall.ENOSPC)
-}
-
-// sampleStage draws the synthetic images and writes them into share/.
-func (r *run) sampleStage(ctx context.Context, m *model) error {
-	if err := r.checkDisk(r.partial.Bytes()); err != nil && !r.finishing() {
-		return err
-	}
-	m, err := r.tune(ctx, m)
+	s := &samples{model: m}
+	finishing := p.exec.finishing
+	err = p.once(ctx, rundir.StageSample, workers, func(ctx context.Context, d *dispatcher) error {
+		if err := checkDisk(p.Plan, p.folder, p.exec.profile().imageCopies, d.partial.Bytes()); err != nil && !finishing() {
+			return err
+		}
+		tuned, err := tune(ctx, p, d, m)
+		if err != nil {
+			return err
+		}
+		stopClock := samplingClock(p, workers)
+		order := imageOrder{model: tuned, images: p.Spec.Sample.Images, finishing: finishing}
+		drawn, resumed, err := writeSamples(ctx, p, d, order)
+		if err != nil {
+			return err
+		}
+		if !resumed { // else its time is not that of all images
+			stopClock()
+		}
+		s.inMemory = drawn
+		return storeEarlyEnd(p, drawn.Len(), finishing())
+	})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	done := r.measureSampling()
-	preview := r.folder.Path(parts.PreviewFile)
-	synthetic, err := r.sampleImages(ctx, m, r.SyntheticImages(), "synthetic images", parts.Preview(m.Generator, preview, r.opts.Drawn, r.obs))
-	if err != nil {
-		return err
-	}
-	r.obs.Stage("write the images")
-	if err := writeImages(r.folder, images.WithOrigins{Set: synthetic, Origin: m.Origins(synthetic.Len()), Metadata: m.Metadata(), Regions: m.Regions()}, r.pngEncoders(ctx)); err != nil {
-		return err
-	}
-	if !r.resumed { // else its time is not that of all images
-		done()
-	}
-	r.synthetic = synthetic
-	if err := errors.Join(r.saveEarlyEnd(synthetic.Len()), os.RemoveAll(preview)); err != nil {
-		return err
-	}
-	return r.folder.MarkDone(rundir.StageSample)
-}
-
-// measureSampling begins the stage's clock. Workers that are still to be started, or to join
-// a coordinator that leads since a moment ago, read all private images first, in a time that
-// tells how many there are: then there is none. So do those who take over.
-func (r *run) measureSampling() (done func()) {
-	if !r.Spec.Data.Public && !r.hasWorkers() {
-		return func() {}
-	}
-	measured := r.timings.Measure(rundir.StageSample)
-	return func() {
-		if r.Spec.Data.Public || !r.replaced {
-			measured()
+	if m.recipe.Sample.Tune { // the stage has rewritten the recipe, here or on the leader
+		if s.model, err = loadModel(p); err != nil {
+			return nil, err
 		}
 	}
+	s.count, err = loadEarlyEnd(p)
+	return s, err
 }
 
-// hasWorkers reports that a worker is ready now.
-func (r *run) hasWorkers() bool {
-	if r.workers == nil {
-		return false
+func samplingClock(p *prepared, workers *workerPool) (stop func()) {
+	if p.Spec.Data.Public {
+		return p.timings.Measure(rundir.StageSample)
 	}
-	workers, err := r.workers.Provide(crew.ThisTerm)
-	return err == nil && len(workers.Workers()) > 0
+	return workers.measure(p.timings, rundir.StageSample)
 }
 
-// pngEncoders are the workers that have sampled, if there are several.
-func (r *run) pngEncoders(ctx context.Context) (none images.Remote) {
-	if r.workers == nil {
-		return none
+// writeSamples draws the run's own images, shows them as they come, and writes them into share/.
+func writeSamples(ctx context.Context, p *prepared, d *dispatcher, o imageOrder) (_ dataset.Dataset, resumed bool, _ error) {
+	m, preview := o.model, p.folder.Path(parts.PreviewFile)
+	o.title = "synthetic images"
+	o.onPart = parts.Preview(m.Generator, preview, p.opts.Drawn, p.obs)
+	drawn, resumed, err := d.draw(ctx, o)
+	if err != nil {
+		return nil, false, err
 	}
-	workers, err := r.workers.Provide(crew.ThisTerm)
-	if err != nil || len(workers.Workers()) < 2 {
-		return none
+	p.obs.Stage("write the images")
+	set := images.WithOrigins{Set: drawn, Origin: m.Origins(drawn.Len()), Metadata: m.Metadata(), Regions: m.Regions()}
+	if err := writeImages(p.folder, set, pngEncoders(ctx, d.workers)); err != nil {
+		return nil, false, err
+	}
+	return drawn, resumed, os.RemoveAll(preview)
+}
+
+func writeImages(folder *rundir.Folder, synthetic images.Set, remote images.Remote) error {
+	var g errgroup.Group
+	g.Go(func() error { return images.WriteNPZ(folder.Share(results.ArchiveFile), synthetic) })
+	g.Go(func() error { return images.WriteFolder(folder.Share(rundir.ImagesFolder), synthetic, remote) })
+	g.Go(func() error { return images.WriteRegions(folder.Share(), images.LayoutOf(synthetic)) })
+	return g.Wait()
+}
+
+// pngEncoders lets the workers encode the files, if there are several.
+func pngEncoders(ctx context.Context, pool *workerPool) images.Remote {
+	workers, ok := pool.current().(fleet.Measured)
+	if !ok || len(workers.Workers()) < 2 {
+		return images.Remote{}
 	}
 	return images.Remote{Workers: len(workers.Workers()), Encode: func(pixels []uint8) ([]byte, error) {
 		ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // the files need no worker
 		defer cancel()
-		result, err := workers.(fleet.Measured).Do(ctx, fleet.Piece{Phase: phaseSample, Body: slices.Concat(pngPiece, pixels)})
+		result, err := workers.Do(ctx, fleet.Piece{Phase: tasks.PhaseSample, Body: slices.Concat(tasks.PNGPiece, pixels)})
 		if result.SamplingOnly {
 			return nil, errors.New("a sampling-only worker may supply pixels, but no files")
 		}
@@ -114,32 +120,83 @@ func (r *run) pngEncoders(ctx context.Context) (none images.Remote) {
 	}}
 }
 
-const samplesFile = "samples.npz"
-
-func writeImages(folder *rundir.Folder, synthetic images.Set, remote images.Remote) error {
-	var g errgroup.Group
-	g.Go(func() error { return images.WriteNPZ(folder.Share(samplesFile), synthetic) })
-	g.Go(func() error { return images.WriteFolder(folder.Share(rundir.ImagesFolder), synthetic, remote) })
-	g.Go(func() error { return images.WriteRegions(folder.Share(), images.LayoutOf(synthetic)) })
-	return g.Wait()
+// read returns the images. A process that did not draw them reads them from share/, and draws them
+// again if they are damaged.
+func (s *samples) read(ctx context.Context, p *prepared, d *dispatcher) (dataset.Dataset, error) {
+	if s.inMemory != nil {
+		return s.inMemory, nil
+	}
+	p.obs.Stage("read the synthetic images")
+	shape, path := s.model.Base.Codec().Image, p.folder.Share(results.ArchiveFile)
+	layout := images.Layout{Images: s.count, C: shape.C, H: shape.H, W: shape.W, Classes: s.model.Classes}
+	read, err := s.model.collect(s.count, func(add func([]uint8) error) error {
+		_, err := images.ReadNPZ(path, layout, add)
+		return err
+	})
+	switch {
+	case err != nil:
+		p.obs.Note(fmt.Sprintf("%s cannot be read (%v): its images are drawn again", path, err))
+		if read, _, err = writeSamples(ctx, p, d, imageOrder{model: s.model, images: s.count}); err != nil {
+			return nil, err
+		}
+	case p.opts.Drawn != nil:
+		p.opts.Drawn(read)
+	}
+	s.inMemory = read
+	return read, nil
 }
 
-// loadSamples reads the synthetic images back in a process that did not draw them.
-func (r *run) loadSamples(ctx context.Context, m *model) error {
-	if r.synthetic != nil {
-		return nil
+// checkDisk refuses to draw images that there is no room for: as parts, and as so many copies of their
+// files. stored is what the parts take already.
+func checkDisk(resolved *runplan.Plan, folder *rundir.Folder, copies, stored uint64) error {
+	n := resolved.SyntheticImages()
+	need := uint64(n) * (copies*uint64(resolved.ImageBytes()) + uint64(resolved.Base.Codec().Size()))
+	need -= min(need, stored)
+	free, err := checkpoint.Room(folder.Path())
+	if err != nil || free >= need {
+		return err
 	}
-	r.obs.Stage("read the synthetic images")
-	shape, path := m.Base.Codec().Image, r.folder.Share(samplesFile)
-	layout := images.Layout{Images: r.SyntheticImages(), C: shape.C, H: shape.H, W: shape.W, Classes: m.Classes}
-	synthetic, err := m.collect(layout.Images, func(add func([]uint8) error) ([]float32, error) { return images.ReadNPZ(path, layout, add) })
-	if err != nil {
-		r.obs.Note(fmt.Sprintf("%s cannot be read (%v): its images are drawn again", path, err))
-		r.resumed = true
-		return r.sampleStage(ctx, m)
+	return fmt.Errorf("%s may need %d MiB, and %d are free in %s: make room (%w)",
+		terminal.Count(n, "image"), need>>20, free>>20, folder.Path(), syscall.ENOSPC)
+}
+
+// earlyEndFile tells the later stages, on any coordinator, where a sampling was ended. The config stays
+// as it is, since the ledger knows the run by it.
+const earlyEndFile = "share/sampling.json"
+
+type earlyEnd struct {
+	Format int `json:"format"`
+	Images int `json:"images"`
+}
+
+// storeEarlyEnd replaces what an attempt that did not finish the stage may have left.
+func storeEarlyEnd(p *prepared, drawn int, asked bool) error {
+	if drawn == p.Spec.Sample.Images && !asked {
+		return os.RemoveAll(p.folder.Path(earlyEndFile))
 	}
-	if r.synthetic = synthetic; r.opts.Drawn != nil {
-		r.opts.Drawn(synthetic)
+	return p.folder.WriteJSON(earlyEndFile, earlyEnd{1, drawn})
+}
+
+// loadEarlyEnd returns how many images the sampling stage drew.
+func loadEarlyEnd(p *prepared) (int, error) {
+	var end earlyEnd
+	switch err := p.folder.ReadJSON(earlyEndFile, &end); {
+	case errors.Is(err, fs.ErrNotExist):
+		return p.Spec.Sample.Images, nil
+	case err != nil:
+		return 0, err
+	case end.Images < 1 || end.Images > p.Spec.Sample.Images:
+		return 0, fmt.Errorf("%s is damaged: it must have the number of images in %s",
+			p.folder.Path(earlyEndFile), results.ArchiveFile)
 	}
-	return nil
+	return end.Images, nil
+}
+
+// planOf returns the run's plan with as many images as were drawn. s may be nil.
+func planOf(p *prepared, s *samples) *runplan.Plan {
+	drawn := *p.Plan
+	if s != nil {
+		drawn.EndedAt = s.count
+	}
+	return &drawn
 }

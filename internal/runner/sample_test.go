@@ -8,30 +8,24 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/format/images"
-	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
 
 // tinyShare is the share/ of a run whose model is not trained but random, and
 // that run.
-func tinyShare(t testing.TB, changes ...string) (share string, r *run, m *model) {
+func tinyShare(t testing.TB, changes ...string) (share string, r *prepared, m *model) {
 	t.Helper()
 	r = tinyRun(t, append([]string{"batch: 16", everyone}, changes...)...)
 	r.identity.RunID = [16]byte{1, 2, 3}
 	m = trained(t, r)
-	var err error
-	if r.folder, err = rundir.Open(filepath.Join(t.TempDir(), "run"), "hash", nil); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { r.folder.Close() })
-	if err := r.saveModel(m); err != nil {
+	if err := saveModel(r, m); err != nil {
 		t.Fatal(err)
 	}
 	return r.folder.Share(), r, m
 }
 
 // tinyOptions draw n images from a tiny run.
-func tinyOptions(t testing.TB, share string, r *run, n int) sampling.SampleOptions {
+func tinyOptions(t testing.TB, share string, r *prepared, n int) sampling.SampleOptions {
 	t.Helper()
 	base := filepath.Join(t.TempDir(), "base")
 	if err := r.Base.Save(base); err != nil {
@@ -84,9 +78,9 @@ func TestSampleIsTheRunsOwn(t *testing.T) {
 }
 
 // readImage is image i of a folder of all classes in turn.
-func readImage(t *testing.T, out string, r *run, i int) []uint8 {
+func readImage(t *testing.T, out string, r *prepared, i int) []uint8 {
 	t.Helper()
-	classes := r.train.Classes()
+	classes := r.data.Train.Images.Classes()
 	m, err := images.ReadPNG(filepath.Join(out, "images", classes[i%len(classes)], fmt.Sprintf("%06d.png", i)))
 	if err != nil {
 		t.Fatal(err)

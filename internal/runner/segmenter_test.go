@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/evaluate/exact"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -72,17 +73,17 @@ func TestRegionsAreScored(t *testing.T) {
 	spec, o := scoredRegions(t)
 	report, err := runAfterCrashes(t, spec, o, phaseScore, 1)
 	must(t, err)
-	exact, err := ExactAccuracy(t.Context(), spec, o, nil)
+	measured, err := exact.Measure(t.Context(), spec, finishedIn(o), nil)
 	must(t, err)
-	t.Log(report.Summary("run"), exact.Text())
-	noisy, want := report.Segmentation, exact.Segmentation
+	t.Log(report.Summary("run"), measured.Text())
+	noisy, want := report.Segmentation, measured.Segmentation
 	if noisy.Verdict != results.BeatsFixedMask || noisy.Dice.Value == want.Dice.Value || math.Abs(noisy.Dice.Value-want.Dice.Value) > 0.06 || math.Abs(noisy.Fixed.Value-want.Fixed.Value) > 0.06 {
 		t.Fail()
 	}
-	asJSON, err := json.Marshal(exact)
+	asJSON, err := json.Marshal(measured)
 	must(t, err)
 	for _, shown := range []string{report.Summary("run"), string(fileOf(t, o.Out, "share", results.PageFile))} {
-		if !strings.Contains(shown, noisy.Sentence()) || strings.Contains(shown+exact.Text()+string(asJSON), "balanced") {
+		if !strings.Contains(shown, noisy.Sentence()) || strings.Contains(shown+measured.Text()+string(asJSON), "balanced") {
 			t.Errorf("%s\n%s", shown, asJSON)
 		}
 	}
@@ -94,9 +95,9 @@ func TestPublicRegionsAreMeasuredExactly(t *testing.T) {
 	spec, o := scoredRegions(t, "score:", "#", "kind: folder", "kind: folder\n  public: true", "domain: tiny, ", "", "images: 48", "images: 16")
 	report, err := Run(t.Context(), spec, o, nil)
 	must(t, err)
-	exact, err := ExactAccuracy(t.Context(), spec, o, nil)
+	measured, err := exact.Measure(t.Context(), spec, finishedIn(o), nil)
 	must(t, err)
-	if report.Unmeasured() || *report.Segmentation.Dice != *exact.Segmentation.Dice {
-		t.Error(report.Summary("run"), exact.Text())
+	if report.Unmeasured() || *report.Segmentation.Dice != *measured.Segmentation.Dice {
+		t.Error(report.Summary("run"), measured.Text())
 	}
 }

@@ -7,11 +7,12 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/runplan"
 )
 
 // finishShort lets the learner of a phase that ended short finish from what was released. If the
 // result is useless and later phases would still spend, it stops the run.
-func (r *run) finishShort(view ledger.RunView, name string, l phase.Learner) error {
+func finishShort(r *runplan.Plan, view ledger.RunView, name string, l phase.Learner) error {
 	i := slices.IndexFunc(view.Phases, func(p ledger.PhaseView) bool { return p.Mechanism.Phase == name })
 	own := view.Phases[i]
 	if !own.Short() {

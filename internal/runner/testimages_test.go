@@ -9,8 +9,8 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/crew"
-	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/runner/rundata"
+	"github.com/dploda/dploda/internal/runner/tasks"
 )
 
 // The counts' noise is below 4, so they are more than 25 off with probability below 1e-8.
@@ -33,13 +33,17 @@ func TestTestImagesAreScoredAsPrivateOnes(t *testing.T) {
 	if _, err := Run(t.Context(), spec, o, nil); err == nil || !strings.Contains(err.Error(), "began with") {
 		t.Errorf("resumed with other test images: %v", err)
 	}
-	job := crew.Job{Data: o.Data, TestFingerprint: (&testSplit{test, dataset.EachImage(180)}).digest(dataset.Sequence, nil)}
-	if _, err := openJobsTestSplit(inputs.Reader{}, spec, job); err == nil {
+	r := preparedRun(t, spec, barred(t, 300, 1))
+	r.opts = o
+	r.data.Scored = &rundata.Set{Images: test, Units: dataset.EachImage(180)}
+	job, err := jobOf(r)
+	must(t, err)
+	if _, err := new(tasks.Provider).New(job); err == nil {
 		t.Error("a worker with other test images takes the job")
 	}
 
 	must(t, dataset.WriteIdx(o.Data, dataset.Test, test))
-	_, err := openJobsTestSplit(inputs.Reader{}, spec, job)
+	_, err = new(tasks.Provider).New(job)
 	must(t, err)
 	report, err := Run(t.Context(), spec, o, nil)
 	must(t, err)

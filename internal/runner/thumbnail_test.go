@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/testkit/testtier"
+	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
 
@@ -25,7 +26,7 @@ func TestARunOnThumbnailsIsSampledAgain(t *testing.T) {
 	again := sampling.SampleOptions{Files: sampling.SharedFiles{Run: opts.Out}, Out: t.TempDir(), Formats: []string{sampling.FormatNPZ}, Threads: 3}
 	drawn, err := sampling.Sample(t.Context(), again, nil)
 	must(t, err)
-	if !bytes.Equal(fileOf(t, again.Out, samplesFile), fileOf(t, opts.Out, "share", samplesFile)) || drawn.Shape != [3]int(spec.Image) {
+	if !bytes.Equal(fileOf(t, again.Out, results.ArchiveFile), fileOf(t, opts.Out, "share", results.ArchiveFile)) || drawn.Shape != [3]int(spec.Image) {
 		t.Errorf("'sample' gives other images than the run, of %v", drawn.Shape)
 	}
 }

@@ -1,13 +1,14 @@
 package runner
 
 import (
+	"encoding/json"
 	"fmt"
+	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
-
-	"os"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
@@ -15,9 +16,12 @@ import (
 	"github.com/dploda/dploda/internal/evaluate"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/pretraining"
+	"github.com/dploda/dploda/internal/runner/rundata"
+	"github.com/dploda/dploda/internal/runner/tasks"
 	"github.com/dploda/dploda/internal/runplan"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/worker"
 )
 
 // tinyImages are n random 8x8 images of three classes.
@@ -124,14 +128,6 @@ func tinySpec(t testing.TB, changes ...string) *config.RunSpec {
 // everyone makes each step take all examples, which is calibrated in no time.
 const everyone = "batch: 60"
 
-// tinyRun is a run as far as its stages need no folder.
-func tinyRun(t testing.TB, changes ...string) *run {
-	t.Helper()
-	r, err := runplan.Resolve(tinySpec(t, changes...))
-	must(t, err)
-	return &run{Plan: r, dev: choice.Current(), train: tinyImages(t, 60, 2), obs: watch.Quiet{}}
-}
-
 // The ledger's names of phases.
 const (
 	phaseMixture  = "mixture"
@@ -169,4 +165,52 @@ func withoutLastClass(all dataset.Dataset) dataset.Dataset {
 		}
 	}
 	return some
+}
+
+// tinyRun is a prepared run of tinySpec on 60 images in memory.
+func tinyRun(t testing.TB, changes ...string) *prepared {
+	t.Helper()
+	return preparedRun(t, tinySpec(t, changes...), tinyImages(t, 60, 2))
+}
+
+// preparedRun is what prepareStage would return for images in memory, without its checks.
+func preparedRun(t testing.TB, spec *config.RunSpec, images dataset.Dataset) *prepared {
+	t.Helper()
+	resolved, err := runplan.Resolve(spec)
+	must(t, err)
+	opts := RunOptions{Out: filepath.Join(t.TempDir(), "run")}
+	folder, err := rundir.Open(opts.Out, "hash", nil)
+	must(t, err)
+	t.Cleanup(func() { folder.Close() })
+	s, err := newSession(resolved, opts, newExecutor(spec, opts), folder, io.Discard, nil)
+	must(t, err)
+	return &prepared{
+		session:  s,
+		data:     &rundata.Data{Train: rundata.Set{Images: images, Units: dataset.EachImage(images.Len())}},
+		identity: &rundir.Identity{DataKey: []byte("a key of this run")},
+		dev:      choice.Current(),
+		kinds:    []string{choice.Current().Kind()},
+	}
+}
+
+// jobOf is what the workers of a run are told, on one machine or on a cluster.
+func jobOf(r *prepared) ([]byte, error) {
+	if r.opts.Replica == nil {
+		return (&local{r.Spec, r.opts}).job(r)
+	}
+	job, err := newJob(r, r.Spec)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(job)
+}
+
+// tasksOf are those of a worker in the run's process.
+func tasksOf(r *prepared) (map[string]worker.Task, error) {
+	return (&tasks.Factory{Plan: r.Plan, Data: r.data, Device: r.dev, Threads: 1}).Tasks()
+}
+
+// eachImage makes every image a unit.
+func eachImage(images dataset.Dataset) *rundata.Data {
+	return &rundata.Data{Train: rundata.Set{Images: images, Units: dataset.EachImage(images.Len())}}
 }

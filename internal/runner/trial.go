@@ -13,26 +13,26 @@ import (
 
 // tune carries sample.tune out, and replaces it in the adapter's recipe by what it chose. It is part of the
 // sampling stage, so a successor finds the batches among the partial results, and followers get the adapter with the images.
-func (r *run) tune(ctx context.Context, m *model) (*model, error) {
+func tune(ctx context.Context, p *prepared, d *dispatcher, m *model) (*model, error) {
 	judge, ok := sampler.First[sampler.Judge](m.Generator)
 	if !ok || !m.recipe.Sample.Tune {
 		return m, nil
 	}
 	start := trial.Setting{Guidance: m.recipe.Sample.Guidance, Noise: m.recipe.Mixture.Noise}
 	chosen, err := trial.Choose(start, judge.SeesLayouts(), func(s trial.Setting) ([]float64, error) {
-		candidate, err := r.newModel(m.Adapter, withSetting(m.recipe, s), m.files)
+		candidate, err := newModel(p, m.Adapter, withSetting(m.recipe, s), m.files)
 		if err != nil {
 			return nil, err
 		}
 		candidate.BeginTrial()
 		name := fmt.Sprintf("a trial at guidance %.3g and noise %.3g", s.Guidance, s.Noise)
-		images, err := r.sampleImages(ctx, candidate, sampler.TrialImages(r.Spec.Sample), name, nil)
+		images, _, err := d.draw(ctx, imageOrder{model: candidate, images: sampler.TrialImages(p.Spec.Sample), title: name})
 		if err != nil {
 			return nil, err
 		}
 		terms, err := judge.Discrepancies(ctx, m.Generator, images)
 		if err == nil {
-			r.obs.Note(fmt.Sprintf("%s has a discrepancy of %.3g", name, stat.Mean(terms, nil)))
+			p.obs.Note(fmt.Sprintf("%s has a discrepancy of %.3g", name, stat.Mean(terms, nil)))
 		}
 		return terms, err
 	})
@@ -43,10 +43,10 @@ func (r *run) tune(ctx context.Context, m *model) (*model, error) {
 	if m.Adapter.Sampling, err = recipe.Encode(); err != nil {
 		return nil, err
 	}
-	if err := m.Adapter.Save(r.folder.Share(sampler.AdapterFile)); err != nil {
+	if err := m.Adapter.Save(p.folder.Share(sampler.AdapterFile)); err != nil {
 		return nil, err
 	}
-	return r.loadModel()
+	return loadModel(p)
 }
 
 func withSetting(recipe results.Recipe, s trial.Setting) results.Recipe {
@@ -55,17 +55,10 @@ func withSetting(recipe results.Recipe, s trial.Setting) results.Recipe {
 	return recipe
 }
 
-// followTrial gives a generator with the config's settings the guidance of a trial.
-func followTrial(g *sampler.Generator, recipe *results.Recipe) {
-	if g.Settings.Tune {
-		g.Settings = recipe.Sample
-	}
-}
-
 // reportTrial adds the choice to the section of the guide, whose statistics made it.
-func (r *run) reportTrial(m *model, report *results.Report) {
-	if r.Spec.Sample.Tune {
+func reportTrial(p *prepared, m *model, report *results.Report) {
+	if p.Spec.Sample.Tune {
 		report.Phases["guide"].Summary += fmt.Sprintf(" Trials of %d images against these statistics, which cost no ε, chose a guidance of %.3g and a noise of %.3g, where the config allows %g and %g.",
-			sampler.TrialImages(r.Spec.Sample), m.recipe.Sample.Guidance, m.recipe.Mixture.Noise, r.Spec.Sample.Guidance, r.Spec.Mixture.Noise)
+			sampler.TrialImages(p.Spec.Sample), m.recipe.Sample.Guidance, m.recipe.Mixture.Noise, p.Spec.Sample.Guidance, p.Spec.Mixture.Noise)
 	}
 }

@@ -46,7 +46,7 @@ func TestATrialRejectsHarmfulGuidanceForEverySampling(t *testing.T) {
 		must(t, spec.Validate())
 		report, err := Run(t.Context(), spec, opts, nil)
 		must(t, err)
-		adapter, images := fileOf(t, opts.Out, "share", sampling.AdapterFile), fileOf(t, opts.Out, "share", samplesFile)
+		adapter, images := fileOf(t, opts.Out, "share", sampling.AdapterFile), fileOf(t, opts.Out, "share", results.ArchiveFile)
 		_, metadata, err := safetensors.Decode(adapter)
 		must(t, err)
 		recipe, err := results.ParseRecipe(metadata["dploda.sampling"])
@@ -57,7 +57,7 @@ func TestATrialRejectsHarmfulGuidanceForEverySampling(t *testing.T) {
 		}
 		again := sampling.SampleOptions{Files: sampling.SharedFiles{Run: opts.Out}, Out: t.TempDir(), Formats: []string{sampling.FormatNPZ}}
 		_, err = sampling.Sample(t.Context(), again, nil)
-		if must(t, err); !bytes.Equal(fileOf(t, again.Out, samplesFile), images) {
+		if must(t, err); !bytes.Equal(fileOf(t, again.Out, results.ArchiveFile), images) {
 			t.Errorf("encoder %q: 'sample' gives other images than the run", guide.Encoder)
 		}
 		if guide.Encoder != "" {
@@ -71,7 +71,7 @@ func TestATrialRejectsHarmfulGuidanceForEverySampling(t *testing.T) {
 			}
 		}
 		_, err = Run(t.Context(), spec, opts, nil)
-		if must(t, err); !bytes.Equal(fileOf(t, opts.Out, "share", samplesFile), images) || !bytes.Equal(fileOf(t, opts.Out, "share", sampling.AdapterFile), adapter) {
+		if must(t, err); !bytes.Equal(fileOf(t, opts.Out, "share", results.ArchiveFile), images) || !bytes.Equal(fileOf(t, opts.Out, "share", sampling.AdapterFile), adapter) {
 			t.Errorf("encoder %q: a resumed run has other files", guide.Encoder)
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/phase/dpsgd"
+	"github.com/dploda/dploda/internal/runner/rundata"
+	"github.com/dploda/dploda/internal/runner/tasks"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/internal/task"
 	"github.com/dploda/dploda/worker"
@@ -27,7 +29,7 @@ func TestWorkersHoldTheCoordinatorsUnits(t *testing.T) {
 		t.Errorf("a run with a unit file protects the unit %s, one without %s", r.LedgerUnit().String(), tinyRun(t).LedgerUnit().String())
 	}
 	r.opts.Data = t.TempDir()
-	if err := dataset.WriteIdx(r.opts.Data, dataset.Train, r.train); err != nil {
+	if err := dataset.WriteIdx(r.opts.Data, dataset.Train, r.data.Train.Images); err != nil {
 		t.Fatal(err)
 	}
 	write := func(person func(image int) int) {
@@ -43,26 +45,26 @@ func TestWorkersHoldTheCoordinatorsUnits(t *testing.T) {
 	}
 	write(func(i int) int { return i % 12 })
 	var err error
-	if r.units, err = inputs.Units(r.Spec.Data, r.opts.Data, r.train); err != nil {
+	if r.data.Train.Units, err = inputs.Units(r.Spec.Data, r.opts.Data, r.data.Train.Images); err != nil {
 		t.Fatal(err)
 	}
-	r.identity.DataKey = []byte("a key of this run")
-	job, err := r.job()
+	job, err := jobOf(r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, tasksOf := range map[string]func() (map[string]worker.Task, error){
-		"a process": func() (map[string]worker.Task, error) { return new(WorkerTasks).New(job) }, "a goroutine": r.tasks,
+	for name, made := range map[string]func() (map[string]worker.Task, error){
+		"a process":   func() (map[string]worker.Task, error) { return new(tasks.Provider).New(job) },
+		"a goroutine": func() (map[string]worker.Task, error) { return tasksOf(r) },
 	} {
-		tasks, err := tasksOf()
+		byPhase, err := made()
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n, m := tasks[phaseFinetune].(*dpsgd.Task).Units.Len(), tasks[phaseMixture].(*task.Blocks).Units.Len(); n != 12 || m != 12 {
+		if n, m := byPhase[phaseFinetune].(*dpsgd.Task).Units.Len(), byPhase[phaseMixture].(*task.Blocks).Units.Len(); n != 12 || m != 12 {
 			t.Errorf("the tasks of a worker that is %s have %d and %d units", name, n, m)
 		}
 	}
-	phases, _, err := r.coordinated(nil)
+	phases, _, err := newPhases(r, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,14 +74,14 @@ func TestWorkersHoldTheCoordinatorsUnits(t *testing.T) {
 		}
 	}
 	write(func(i int) int { return i / 5 })
-	_, err = new(WorkerTasks).New(job)
+	_, err = new(tasks.Provider).New(job)
 	if want := "this worker's images or their units are not the coordinator's: every worker must read the same data, in files of the same names"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
 	if err := os.Remove(filepath.Join(r.opts.Data, "people.csv")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err = new(WorkerTasks).New(job); err == nil || !strings.Contains(err.Error(), "there is no unit file") {
+	if _, err = new(tasks.Provider).New(job); err == nil || !strings.Contains(err.Error(), "there is no unit file") {
 		t.Errorf("without its unit file a worker says %v", err)
 	}
 }
@@ -89,11 +91,9 @@ func TestWorkersHoldTheCoordinatorsUnits(t *testing.T) {
 func TestTheOwnerIsToldOfALargeDelta(t *testing.T) {
 	for delta, want := range map[string]bool{"0.016": false, "0.017": true} { // of 60 images
 		r := tinyRun(t, "nominal_size: 60", "nominal_size: 16", "delta: 1e-5", "delta: "+delta)
-		r.units = dataset.EachImage(60)
-		r.tellOfDelta() // there is nobody to tell
-		told := ""
-		r.opts.Owner = func(text string) { told += text }
-		if r.tellOfDelta(); (told != "") != want || strings.Contains(told, "60") {
+		r.data.Train.Units = dataset.EachImage(60)
+		told := strings.Join(warnOfDelta(r.Plan, r.data.Train.Units), "")
+		if (told != "") != want || strings.Contains(told, "60") {
 			t.Errorf("of δ %s the owner is told: %s", delta, told)
 		}
 	}
@@ -112,27 +112,23 @@ func TestARunThatCountedAPersonTwice(t *testing.T) {
 		t.Fatal(err)
 	}
 	var err error
-	if r.units, err = (dataset.Grouping{File: path}).Of(r.train); err != nil || r.units.Len() != 12 {
-		t.Fatal(r.units, err)
+	if r.data.Train.Units, err = (dataset.Grouping{File: path}).Of(r.data.Train.Images); err != nil || r.data.Train.Units.Len() != 12 {
+		t.Fatal(r.data.Train.Units, err)
 	}
-	if r.folder, err = rundir.Open(t.TempDir(), "a config", nil); err != nil {
-		t.Fatal(err)
-	}
-	defer r.folder.Close()
-	r.identity = rundir.Identity{DataKey: []byte("a key of this run"), RunID: [16]byte{0xab}}
+	r.identity = &rundir.Identity{DataKey: []byte("a key of this run"), RunID: [16]byte{0xab}}
 	for _, began := range []struct {
 		units *dataset.Units
 		want  string
 	}{
-		{r.units, ""},
+		{r.data.Train.Units, ""},
 		{dataset.EachImage(60), "finish it with release 0.8.0"},
 	} {
-		print := dataset.Fingerprint(r.identity.DataKey, r.train, began.units)
+		print := dataset.Fingerprint(r.identity.DataKey, r.data.Train.Images, began.units)
 		r.identity.Fingerprint = print[:]
-		if err := r.keepIdentity(); err != nil {
+		if err := storeIdentity(r.folder, r.identity); err != nil {
 			t.Fatal(err)
 		}
-		if err := r.identify(); (err == nil) != (began.want == "") || err != nil && !strings.Contains(err.Error(), began.want) {
+		if _, err := identify(r.session, rundata.Source{Spec: r.Spec}, r.data); (err == nil) != (began.want == "") || err != nil && !strings.Contains(err.Error(), began.want) {
 			t.Errorf("got %v, want %s", err, began.want)
 		}
 	}

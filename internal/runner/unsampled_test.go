@@ -51,8 +51,8 @@ func TestAContributionIsTheExamplesOwn(t *testing.T) {
 	must(t, err)
 	before := map[string][]int32{}
 	for _, images := range []int{60, 30} {
-		r.train, r.units = first(r.train, images), dataset.EachImage(images)
-		tasks, err := r.tasks()
+		r.data.Train.Images, r.data.Train.Units = first(r.data.Train.Images, images), dataset.EachImage(images)
+		tasks, err := tasksOf(r)
 		must(t, err)
 		for i, m := range r.Mechanisms {
 			must(t, tasks[m.Phase].SetParameters(learners[i].Parameters()))

@@ -1,177 +1,164 @@
 package runner
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/json"
-	"errors"
-	"io"
-	"time"
 
-	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/crew"
-	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/inputs"
-	"github.com/dploda/dploda/internal/network/bus"
-	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/report/metrics"
+	"github.com/dploda/dploda/internal/parts"
+	"github.com/dploda/dploda/internal/runner/tasks"
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/storage/rundir"
-	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/worker"
+	"github.com/dploda/dploda/internal/watch"
 )
 
-// withWorkers carries out the stages of a run. The workers that one of them starts
-// serve the following ones and end with the last; if too many of them fail for
-// good, the stages' context ends.
-func (r *run) withWorkers(ctx context.Context, stages func(context.Context) (*results.Report, error)) (*results.Report, error) {
-	inner, broken := context.WithCancelCause(ctx)
-	defer broken(nil)
-	r.broken = broken
-	report, err := stages(inner)
-	if r.workers != nil {
-		defer r.workers.Close()
-		if err != nil {
-			err = r.workers.Explain(err, ctx.Err() != nil)
-		}
-	}
-	return report, err
+// workerPool holds the workers of all stages. It hires them when the first stage needs them: a run that
+// has only its report left may need none.
+type workerPool struct {
+	hire    func(context.Context) (*crew.Crew, error)
+	home    []string // the device types that the work belongs on
+	threads int      // of a worker
+	lanes   int      // of a device type that this program does not know
+	cancel  func()   // ends the context of newWorkerPool
+
+	hired    *crew.Crew // see start
+	replaced bool       // other workers have taken over pieces
 }
 
-// startWorkers starts the config's workers, unless they are there.
-func (r *run) startWorkers(ctx context.Context) (_ *crew.Crew, err error) {
-	if r.workers == nil {
-		r.workers, err = r.newCrew(ctx)
+// newWorkerPool returns a run's pool, and a context that ends if too many of its workers fail for good.
+func newWorkerPool(parent context.Context, p *prepared) (context.Context, *workerPool) {
+	ctx, broken := context.WithCancelCause(parent)
+	w := &workerPool{
+		hire:    func(ctx context.Context) (*crew.Crew, error) { return p.exec.hire(ctx, p, broken) },
+		home:    homeKinds(p.Spec, p.identity),
+		threads: p.exec.profile().workerThreads,
+		lanes:   p.dev.Lanes(),
+		cancel:  func() { broken(nil) },
 	}
-	return r.workers, err
+	return ctx, w
 }
 
-func (r *run) newCrew(ctx context.Context) (*crew.Crew, error) {
-	content, err := r.job()
-	if err != nil {
-		return nil, err
-	}
-	if r.opts.Replica != nil {
-		if err := errors.Join(r.requireProof(), r.shareSampling()); err != nil {
-			return nil, err
-		}
-		return crew.OfCluster(r.opts.Replica.Fleet(r.kinds(), content)), nil
-	}
-	w := r.Spec.Workers
-	return crew.Start(ctx, crew.Options{
-		Run: r.identity.RunID, Kind: r.dev.Kind(), Job: content, Count: w.Count, Need: max(1, w.Min),
-		Processes: w.Processes, Log: r.log, Goroutine: r.goroutineWorker,
-	}, r.broken)
-}
-
-// countWorkers is the config's count on one machine. On a cluster it is the most that this
-// coordinator has led at once, in a private step or now.
-func (r *run) countWorkers() (int, error) {
-	if r.opts.Replica == nil {
-		return r.Spec.Workers.Count, nil
-	}
-	most, err := metrics.MostWorkers(r.folder.Path(rundir.MetricsFile))
-	if r.workers != nil {
-		if now, err := r.workers.Provide(crew.ThisTerm); err == nil {
-			most = max(most, len(now.Workers()))
-		}
-	}
-	return max(most, 1), err
-}
-
-// job is what the workers are told of the run.
-func (r *run) job() ([]byte, error) {
-	folder, err := inputs.Folder(r.Spec.Data, r.opts.Data)
-	if err != nil {
-		return nil, err
-	}
-	spec, cores, kept, encoder := *r.Spec, r.Spec.Workers.Threads, "", ""
-	if r.opts.Replica == nil { // else each worker has the base in a place of its own, and cores
-		spec.Base, cores, kept = cmp.Or(r.opts.Base, spec.Base), runplan.Threads(spec.Workers), r.keepsIn()
-		spec.NameEncoder(runplan.EncoderFolder(r.Spec))
-		encoder = r.Encoder.Settings()
-		if spec.Data.Units, err = inputs.UnitFile(spec.Data, r.opts.Data); err != nil {
-			return nil, err
-		}
-	}
-	// Not the run's own fingerprint: the shares of a step are numbers of examples.
-	numbered := dataset.Sequence(r.identity.DataKey, r.train, r.units)
-	return json.Marshal(crew.Job{
-		Config: string(spec.Resolved()), Data: folder, Kept: kept, BaseHash: runplan.BaseDigest(r.Base) + r.EncoderHash(), Threads: cores, Public: r.Spec.Data.Public,
-		Domain:  r.Spec.Privacy.Domain,
-		DataKey: r.identity.DataKey, Fingerprint: numbered[:], Mechanisms: r.Mechanisms, Contributions: contributionVersion(r.Mechanisms, r.identity.UnitCoins), Trained: r.trained(),
-		TestFingerprint: r.scored.digest(dataset.Sequence, r.identity.DataKey), EncoderSettings: encoder,
-	})
-}
-
-// goroutineWorker works in this process.
-func (r *run) goroutineWorker(ctx context.Context, c *crew.Crew, credentials bus.Credentials) error {
-	if shown, ok := r.obs.(*stageLog); ok {
-		ctx = phase.WithProgress(ctx, func(share float64) { shown.encoded(share, time.Now()) })
-	}
-	return worker.Run(ctx, worker.Options{
-		Connection: worker.InProcess(c.Server.Server, credentials), Kind: r.dev.Kind(), Logger: r.log, Sound: choice.For(r.dev.Kind()).Check,
-		NewTasks: func([]byte) (map[string]worker.Task, error) { return r.tasks() }, Homogeneous: true,
-	})
-}
-
-// tasks are those of a worker in this process, on the images already in memory.
-func (r *run) tasks() (map[string]worker.Task, error) {
-	return (&taskFactory{
-		Plan: r.Plan, data: r.train, latents: r.latents, units: r.units, scored: r.scored, dev: r.dev, threads: runplan.Threads(r.Spec.Workers),
-	}).tasks()
-}
-
-// ServeWorker is a worker process: it reads its credentials and works until
-// the run is over.
-func ServeWorker(ctx context.Context, credentials io.Reader) error {
-	c, err := bus.ReadCredentials(credentials)
-	if err != nil {
+// close lets the workers go. It returns err or, if their failure has caused that, what they failed of.
+// stopped says that a person ended the run.
+func (w *workerPool) close(err error, stopped bool) error {
+	defer w.cancel()
+	if w.hired == nil {
 		return err
 	}
-	return worker.Run(ctx, worker.Options{
-		Connection: worker.Dial(c), Kind: choice.Current().Kind(), Sound: choice.Process().Check,
-		NewTasks: (&WorkerTasks{Process: ctx}).New, Homogeneous: true,
-	})
+	defer w.hired.Close()
+	if err == nil {
+		return nil
+	}
+	return w.hired.Explain(err, stopped)
+}
+
+// start returns the workers, and hires them the first time.
+func (w *workerPool) start(ctx context.Context) (_ *crew.Crew, err error) {
+	if w.hired == nil {
+		w.hired, err = w.hire(ctx)
+	}
+	return w.hired, err
+}
+
+// current returns the fleet that this process leads now, or nil. It hires nobody.
+func (w *workerPool) current() fleet.Fleet {
+	if w.hired == nil {
+		return nil
+	}
+	workers, err := w.hired.Provide(crew.ThisTerm)
+	if err != nil { // this coordinator does not lead
+		return nil
+	}
+	return workers
+}
+
+// ready counts the workers that are ready now.
+func (w *workerPool) ready() int {
+	if workers := w.current(); workers != nil {
+		return len(workers.Workers())
+	}
+	return 0
+}
+
+// lost counts the workers that the current fleet has lost.
+func (w *workerPool) lost() int {
+	if counted, ok := w.current().(interface{ Losses() int }); ok {
+		return counted.Losses()
+	}
+	return 0
+}
+
+// measure starts a stage's clock, and returns what stops it. Workers read all private images before
+// they are ready, in a time that tells how many there are. So the time is dropped if workers had yet to
+// start, or took over meanwhile.
+func (w *workerPool) measure(timings *rundir.Timings, stage string) (stop func()) {
+	if w.ready() == 0 {
+		return func() {}
+	}
+	measured := timings.Measure(stage)
+	return func() {
+		if !w.replaced {
+			measured()
+		}
+	}
+}
+
+// newJob describes a run to its workers, with its config as they are to read it.
+func newJob(p *prepared, spec *config.RunSpec) (crew.Job, error) {
+	folder, err := inputs.Folder(p.Spec.Data, p.opts.Data)
+	key := p.identity.DataKey
+	return crew.Job{
+		Config:          string(spec.Resolved()),
+		Data:            folder,
+		BaseHash:        runplan.BaseDigest(p.Base) + p.EncoderHash(),
+		Threads:         spec.Workers.Threads,
+		Public:          spec.Data.Public,
+		Domain:          spec.Privacy.Domain,
+		DataKey:         key,
+		Fingerprint:     p.data.Train.Sequence(key), // with the order: the shares of a step are numbers of units
+		TestFingerprint: p.data.Scored.Sequence(key),
+		Mechanisms:      p.Mechanisms,
+		Contributions:   tasks.ContributionVersion(p.Mechanisms, p.identity.UnitCoins),
+		Trained:         p.Base.Autoencoder != nil && p.folder.Done(rundir.StageFinetune),
+	}, err
+}
+
+// dispatcher deals the pieces of one stage to the workers, and keeps their partial results.
+type dispatcher struct {
+	workers *workerPool
+	partial *parts.Store
+	folder  *rundir.Folder
+	obs     watch.Observer
 }
 
 // withFleet gives a phase's parameters to the workers, and calls work. If other workers take over
-// meanwhile, it calls work again with those. They are a fleet.Measured, as all of a crew.
-func (r *run) withFleet(ctx context.Context, phase string, parameters []byte, work func(context.Context, fleet.Fleet) error) error {
-	started, err := r.startWorkers(ctx)
+// meanwhile, it calls work again with those.
+func (d *dispatcher) withFleet(ctx context.Context, phase string, parameters []byte, work func(fleet.Measured) error) error {
+	started, err := d.workers.start(ctx)
 	if err != nil {
 		return err
 	}
 	hash := sha256.New()
 	hash.Write([]byte(phase + "\n"))
 	hash.Write(parameters)
-	release := fleet.Release{Phase: phase, StateHash: [sha256.Size]byte(hash.Sum(nil)), Parameters: parameters}
-	release.Shared = r.partial != nil && r.partial.Stage == rundir.StageSample
+	release := fleet.Release{
+		Phase: phase, Parameters: parameters, StateHash: [sha256.Size]byte(hash.Sum(nil)),
+		Shared: d.partial.Stage == rundir.StageSample,
+	}
 	for {
 		workers, err := started.Provide(crew.ThisTerm)
 		if err != nil {
 			return err
 		}
 		if err = workers.Release(ctx, release); err == nil {
-			err = r.workWith(ctx, phase, workers.(fleet.Measured), work)
+			err = work(workers.(fleet.Measured)) // as every fleet of a crew is
 		}
 		if c, ok := workers.(fleet.Changing); err == nil || ctx.Err() != nil || !ok || !c.Replaced() {
 			return err
 		}
-		r.replaced = true
+		d.workers.replaced = true
 	}
-}
-
-// workWith records the kinds of device of a cluster's evaluation; a sampling's are in its parts.
-func (r *run) workWith(ctx context.Context, phase string, workers fleet.Measured, work func(context.Context, fleet.Fleet) error) error {
-	if phase != phaseEvaluate || r.opts.Replica == nil {
-		return work(ctx, workers)
-	}
-	recorded, err := r.newEvaluators(ctx, workers)
-	if err != nil {
-		return err
-	}
-	return work(ctx, recorded)
 }

@@ -89,3 +89,12 @@ func (r *Plan) Untrained(dev device.Device, threads int) (g *sampler.Generator, 
 	g.Adapter, err = r.Generative.Start()
 	return g, err
 }
+
+// BeyondClass reports whether the images have attributes or regions.
+func (r *Plan) BeyondClass() bool { return len(r.Attributes) > 0 || !r.Regions.Empty() }
+
+// Classless reports whether the images have attributes or regions, and no class.
+func (r *Plan) Classless() bool { return r.BeyondClass() && len(r.Classes) == 1 }
+
+// ScoresClassifier reports whether a classifier is tested on held-out units.
+func (r *Plan) ScoresClassifier() bool { return r.Scored() && !r.Classless() }

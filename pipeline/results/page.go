@@ -22,6 +22,7 @@ import (
 const (
 	PageFile      = "report.html"
 	SamplesFile   = "samples.png"
+	ArchiveFile   = "samples.npz" // all synthetic images
 	CurveFile     = "curve.png"
 	ConfusionFile = "confusion.png"
 )

@@ -27,6 +27,7 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/runner/tasks"
 	"github.com/dploda/dploda/internal/setup/draft"
 	"github.com/dploda/dploda/internal/statedir"
 )
@@ -118,7 +119,7 @@ func child() error {
 	folder, name := os.Getenv(folderVariable), "coordinator"
 	work := func() error { return coordinate(ctx, folder) }
 	if flag.Arg(0) == "worker" {
-		name, work = fmt.Sprint("worker-", os.Getpid()), func() error { return runner.ServeWorker(ctx, os.Stdin) }
+		name, work = fmt.Sprint("worker-", os.Getpid()), func() error { return tasks.Serve(ctx, os.Stdin) }
 	}
 	if *workers == 1 { // with more, the profiler's own wake-ups would count as the coordinator's work
 		profile, err := os.Create(filepath.Join(folder, name+".pprof"))

@@ -180,6 +180,8 @@ var layers = map[string][]string{
 	"internal/bench/works":       {"internal/audit/specimen", "RUN", "MODELS", "LIBRARIES"},
 	"internal/demo":              {"internal/config", "internal/stored"},
 	"internal/evaluate/features": {"RUN", "MODELS", "LIBRARIES"},
+	"internal/evaluate/exact":    {"RUN", "internal/task", "MODELS", "dataset", "LIBRARIES"},
+	"internal/evaluate/retrain":  {"RUN", "MODELS", "dataset", "LIBRARIES"},
 	"internal/setup/admission":   {"internal/runplan", "internal/statedir", "pipeline/privacy", "dp/domain", "dp/ledger", "LIBRARIES"},
 	"internal/setup/agreement":   {"internal/runplan", "pipeline/privacy", "LIBRARIES"},
 	"internal/setup/preflight":   {"internal/setup/forecast", "internal/runplan", "dp/plan", "dataset", "LIBRARIES"},

@@ -207,9 +207,9 @@ var fields = map[string]map[string]string{
 		"Reason string": freeText,
 	},
 	// What a worker is told of a sampling and of an evaluation.
-	"internal/runner.releasedJob": {"Base string": setting, "Encoder string": setting, "BaseHash string": "the hash of a public model", "Adapter adapter.Spec": setting},
-	"internal/runner.samplingFrom": {
-		"Options *samplingOptions": setting,
+	"internal/runner/tasks.ReleasedJob": {"Base string": setting, "Encoder string": setting, "BaseHash string": "the hash of a public model", "Adapter adapter.Spec": setting},
+	"internal/runner/tasks.samplingFrom": {
+		"Options *SamplingOptions": setting,
 		"Trial bool":               setting,
 		"Key []byte":               "of the run's id, which privacy.json holds",
 		"Public bool":              setting,

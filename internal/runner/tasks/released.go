@@ -1,4 +1,4 @@
-package runner
+package tasks
 
 import (
 	"cmp"
@@ -22,16 +22,17 @@ import (
 	"github.com/dploda/dploda/worker"
 )
 
-// releasedJob is all that a worker without the images is told of a job. It has no config, since that
+// ReleasedJob is all that a worker without the images is told of a job. It has no config, since that
 // names private files. The zero value is for training classifiers alone.
-type releasedJob struct {
+type ReleasedJob struct {
 	Base     string       `json:"base"`    // as the cluster names it
 	Encoder  string       `json:"encoder"` // likewise
 	BaseHash string       `json:"base_hash"`
 	Adapter  adapter.Spec `json:"adapter"`
 }
 
-func (j releasedJob) encode() ([]byte, error) {
+// Encode returns the job as workers are told it.
+func (j ReleasedJob) Encode() ([]byte, error) {
 	released, err := json.Marshal(j)
 	if err != nil {
 		return nil, err
@@ -39,25 +40,9 @@ func (j releasedJob) encode() ([]byte, error) {
 	return json.Marshal(crew.Job{Released: released})
 }
 
-// shareSampling lets a cluster's sampling-only workers draw the run's synthetic images.
-func (r *run) shareSampling() error {
-	sharer, ok := r.opts.Replica.(crew.Sharer)
-	inFolder := !pretrained.IsBuiltin(r.Spec.Base) && r.opts.Base == r.Spec.Base // of a run that began before its cluster
-	if !ok || r.Generative == nil || inFolder {
-		return nil
-	}
-	a, err := r.Generative.Start()
-	if err != nil {
-		return err
-	}
-	job, err := releasedJob{r.Spec.Base, r.Spec.Encoder(), runplan.BaseDigest(r.Base), a.Spec}.encode()
-	sharer.ShareSampling(job)
-	return err
-}
-
-// releasedModels are the public models of a releasedJob on a worker.
+// releasedModels are the public models of a ReleasedJob on a worker.
 type releasedModels struct {
-	job     releasedJob
+	job     ReleasedJob
 	base    *pretrained.Base
 	encoder *vit.Model
 	dev     device.Device
@@ -65,7 +50,7 @@ type releasedModels struct {
 }
 
 // releasedTasks read no image.
-func (w *WorkerTasks) releasedTasks(j crew.Job) (map[string]worker.Task, error) {
+func (w *Provider) releasedTasks(j crew.Job) (map[string]worker.Task, error) {
 	m := &releasedModels{dev: choice.For(j.Kind).Device, threads: cmp.Or(j.Threads, runtime.NumCPU())}
 	err := json.Unmarshal(j.Released, &m.job)
 	if err != nil {
@@ -77,11 +62,11 @@ func (w *WorkerTasks) releasedTasks(j crew.Job) (map[string]worker.Task, error) 
 	if m.encoder, err = fetchModel(w, m.job.Encoder, vit.Load); err != nil {
 		return nil, err
 	}
-	f := &taskFactory{Plan: &runplan.Plan{Run: phase.Run{Spec: new(config.RunSpec)}}, dev: m.dev, threads: m.threads}
-	return map[string]worker.Task{phaseSample: &sampleTask{factory: m}, phaseEvaluate: f.evaluateTask()}, nil
+	classifiers := evaluateTask(&phase.Run{Spec: new(config.RunSpec)}, phase.Worker{Device: m.dev, Threads: m.threads})
+	return map[string]worker.Task{PhaseSample: &sampleTask{factory: m}, PhaseEvaluate: classifiers}, nil
 }
 
-func fetchModel[M any](w *WorkerTasks, name string, load func(string) (*M, error)) (_ *M, err error) {
+func fetchModel[M any](w *Provider, name string, load func(string) (*M, error)) (_ *M, err error) {
 	if name == "" {
 		return nil, nil
 	}

@@ -1,4 +1,4 @@
-package runner
+package tasks
 
 import (
 	"cmp"
@@ -10,65 +10,19 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/crew"
-	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/inputs"
-	"github.com/dploda/dploda/internal/nn/autoencoder"
-	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/phase/dpsgd"
 	"github.com/dploda/dploda/internal/pretraining"
+	"github.com/dploda/dploda/internal/runner/rundata"
 	"github.com/dploda/dploda/internal/runplan"
-	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/worker"
 )
 
-// taskFactory makes the tasks of a run's phases.
-type taskFactory struct {
-	*runplan.Plan
-	data    dataset.Dataset
-	latents *autoencoder.Latents // of data; nil where the network sees pixels, or has been trained
-	units   *dataset.Units
-	scored  *testSplit // nil without score.test_images
-	dev     device.Device
-	threads int
-}
-
-// tasks are a worker's, by phase.
-func (f *taskFactory) tasks() (map[string]worker.Task, error) {
-	benchmark := benchmarkTask{Plan: f.Plan, dev: f.dev, threads: f.threads, measured: map[string]float64{}}
-	tasks := map[string]worker.Task{phaseSample: &sampleTask{factory: f}, phaseEvaluate: f.evaluateTask(), wire.BenchmarkPhase: benchmark}
-	training, heldOut := f.Split(f.data, f.units)
-	var earlier []worker.Task
-	for p, m := range f.Releases() {
-		w := &phase.Worker{Data: f.data, Latents: f.latents, Units: training, Device: f.dev, Threads: f.threads, Earlier: earlier}
-		if p.About().TestImages {
-			w.Data, w.Latents, w.Units = f.scored.images, nil, f.scored.units
-		} else if p.About().HeldOut() {
-			w.Units = heldOut
-		} else if f.Base.Autoencoder != nil && f.latents == nil {
-			continue // the run is trained
-		}
-		w.Data = inputs.AsJoint(f.Spec, w.Data)
-		w.Attributes, w.Annotation = dataset.AttributesOf(w.Data), dataset.AnnotationsOf(w.Data)
-		t, err := p.Task(m.Total(), w)
-		if gradient, ok := t.(*dpsgd.Task); ok && err == nil {
-			err = gradient.Measure()
-			benchmark.measured[m.Phase] = gradient.Speed()
-		}
-		if err != nil {
-			return nil, err
-		}
-		tasks[m.Phase], earlier = t, append(earlier, t)
-	}
-	return tasks, nil
-}
-
-// WorkerTasks makes a worker's tasks. A cluster's worker joins again and again: it keeps
+// Provider makes a worker's tasks. A cluster's worker joins again and again: it keeps
 // those of the last job, to be ready at once for the next leader.
-type WorkerTasks struct {
+type Provider struct {
 	// FindBase and KeepImages are of a cluster's worker, and set before the first New: what
 	// returns the folder of a base that a job names; and a private folder of this machine in
 	// which decoded images are kept, "" for none.
@@ -89,20 +43,20 @@ type WorkerTasks struct {
 	tasks map[string]worker.Task
 }
 
-// NewWorkerTasks is for a worker that reads private images from data and computes on
+// NewProvider returns one for a worker that reads private images from data and computes on
 // threads; nil and 0 leave it to the job.
-func NewWorkerTasks(data inputs.Folders, threads int) *WorkerTasks {
-	return &WorkerTasks{data: data, threads: threads}
+func NewProvider(data inputs.Folders, threads int) *Provider {
+	return &Provider{data: data, threads: threads}
 }
 
 // New is NewOn the process's device.
-func (w *WorkerTasks) New(content []byte) (map[string]worker.Task, error) {
+func (w *Provider) New(content []byte) (map[string]worker.Task, error) {
 	return w.NewOn(choice.Current().Kind(), content)
 }
 
 // NewOn makes the tasks of a job on one of the kinds of device that the process offers; none for
 // the lobby.
-func (w *WorkerTasks) NewOn(kind string, content []byte) (map[string]worker.Task, error) {
+func (w *Provider) NewOn(kind string, content []byte) (map[string]worker.Task, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(content) == 0 {
@@ -150,7 +104,7 @@ func jobHash(j crew.Job) [sha256.Size]byte {
 
 // newTasks makes a worker's tasks from a job, after checking that base and images are the
 // coordinator's.
-func (w *WorkerTasks) newTasks(ctx context.Context, j crew.Job) (map[string]worker.Task, error) {
+func (w *Provider) newTasks(ctx context.Context, j crew.Job) (map[string]worker.Task, error) {
 	if j.Released != nil {
 		w.held = heldImages{}
 		return w.releasedTasks(j)
@@ -192,23 +146,17 @@ func (w *WorkerTasks) newTasks(ctx context.Context, j crew.Job) (map[string]work
 		return nil, fmt.Errorf("the job has %d phases on private images, its config %d", len(j.Mechanisms), len(r.Mechanisms))
 	}
 	followJob(r, j)
-	images := inputs.Reader{Kept: KeptIn(j.Kept)}
-	if err := w.holdImages(images, spec.Data, j); err != nil {
+	source := workerSource(spec, j.Data, j.Kept)
+	data, err := w.holdImages(source, j)
+	if err != nil {
 		return nil, err
 	}
-	data, units := w.held.train, w.held.units
-	f := &taskFactory{
-		Plan: r, data: data, units: units, dev: choice.For(j.Kind).Device, threads: cmp.Or(j.Threads, runtime.NumCPU()),
-	}
-	if f.scored, err = openJobsTestSplit(images, spec, j); err != nil {
-		return nil, err
-	}
-	w.held.scored = f.scored
+	f := &Factory{Plan: r, Data: data, Device: choice.For(j.Kind).Device, Threads: cmp.Or(j.Threads, runtime.NumCPU())}
 	if !j.Trained {
-		e := encoding{Plan: r, dev: f.dev, threads: f.threads, kept: images.Kept, folder: j.Data}
-		if f.latents, err = e.latents(ctx, data); err != nil {
+		e := rundata.Encoding{Plan: r, Device: f.Device, Threads: f.Threads, Kept: source.Reader.Kept, Folder: j.Data}
+		if f.Latents, err = e.Latents(ctx, data.Train.Images); err != nil {
 			return nil, err
 		}
 	}
-	return f.tasks()
+	return f.Tasks()
 }

@@ -1,4 +1,4 @@
-package runner
+package tasks
 
 import (
 	"bytes"
@@ -23,20 +23,6 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-// The phases after the private ones. Their parameters, pieces and results are
-// functions of released and public values.
-const (
-	phaseSample   = "sample"
-	phaseEvaluate = "evaluate"
-)
-
-// noSteps makes a Task of a phase that has pieces of work alone.
-type noSteps struct{}
-
-func (noSteps) Accumulate(context.Context, uint64, [32]byte, []uint32, []int32) error {
-	return errors.New("this phase has no steps")
-}
-
 // sampleTask draws images.
 type sampleTask struct {
 	noSteps
@@ -53,31 +39,30 @@ type samplingFrom struct {
 	Weights []byte            `json:"weights,omitempty"` // of the adapter, as little-endian bits
 	Recipe  results.Recipe    `json:"recipe"`
 	Files   map[string][]byte `json:"files"`
-	Options *samplingOptions  `json:"options,omitempty"` // nil: the run's own images
+	Options *SamplingOptions  `json:"options,omitempty"` // nil: the run's own images
 	Trial   bool              `json:"trial,omitempty"`
 }
 
-// samplingOptions are those of a SampleJob, as in sampler.Generator.
-type samplingOptions struct {
+// SamplingOptions are those of a cluster's sampling job, as in sampler.Generator.
+type SamplingOptions struct {
 	Settings   config.Sample  `json:"settings"`
 	Turn       []int          `json:"turn"`
 	Where      attributes.Row `json:"where,omitempty"`
 	WhereKinds map[int]bool   `json:"where_kinds,omitempty"`
 }
 
-// encodeSampling is what m draws from, for the workers.
-func encodeSampling(m *model) ([]byte, error) { return encodeSamplingWith(m, nil) }
-
-func encodeSamplingWith(m *model, options *samplingOptions) ([]byte, error) {
-	from := samplingFrom{Key: m.Key[:], Public: m.Adapter == nil, Recipe: m.recipe, Files: m.files, Options: options, Trial: m.Trial}
-	if m.Adapter != nil {
-		from.Weights = floatbits.Append(nil, m.Adapter.Flat())
+// EncodeSampling returns the parameters from which workers make the same generator. files are those of its links,
+// by their names in share/. options is nil for a run's own images.
+func EncodeSampling(g *sampler.Generator, recipe results.Recipe, files map[string][]byte, options *SamplingOptions) ([]byte, error) {
+	from := samplingFrom{Key: g.Key[:], Public: g.Adapter == nil, Recipe: recipe, Files: files, Options: options, Trial: g.Trial}
+	if g.Adapter != nil {
+		from.Weights = floatbits.Append(nil, g.Adapter.Flat())
 	}
 	return json.Marshal(from)
 }
 
-// decodeSampling is the inverse of encodeSampling on a worker.
-func (f *taskFactory) decodeSampling(state []byte) (g *sampler.Generator, err error) {
+// decodeSampling is the inverse of EncodeSampling.
+func (f *Factory) decodeSampling(state []byte) (g *sampler.Generator, err error) {
 	var from samplingFrom
 	if err := json.Unmarshal(state, &from); err != nil {
 		return nil, fmt.Errorf("the sampling's parameters are damaged: %w", err)
@@ -85,7 +70,7 @@ func (f *taskFactory) decodeSampling(state []byte) (g *sampler.Generator, err er
 	if len(from.Key) != len(draws.Key{}) || f.Generative == nil {
 		return nil, errors.New("the sampling's parameters are not this run's")
 	}
-	g = f.BaseGenerator(f.dev, f.Classes, draws.Key(from.Key), f.threads)
+	g = f.BaseGenerator(f.Device, f.Classes, draws.Key(from.Key), f.Threads)
 	if from.Public {
 		return f.WithPublicClasses(g), nil
 	}
@@ -98,7 +83,7 @@ func (f *taskFactory) decodeSampling(state []byte) (g *sampler.Generator, err er
 
 // attach gives a worker's generator its links.
 func (s *samplingFrom) attach(g *sampler.Generator) error {
-	followTrial(g, &s.Recipe)
+	FollowTrial(g, &s.Recipe)
 	err := g.Attach(runplan.Formats(), &s.Recipe, s.Files)
 	if s.Trial {
 		g.BeginTrial()
@@ -126,18 +111,18 @@ func (t *sampleTask) Drop() {
 	}
 }
 
-// span is the images [from, to) of a piece.
-func span(from, to int) []byte {
+// Span encodes the images [from, to) as a part of a piece.
+func Span(from, to int) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, uint64(from)), uint64(to))
 }
 
-// pngPiece begins a piece for images.EncodeBatch. A worker that does not know it refuses it as an empty span.
-var pngPiece = span(0, 0)
+// PNGPiece begins a piece for images.EncodeBatch.
+var PNGPiece = Span(0, 0)
 
 // Do implements worker.Doer: the pixels of the images of one or more spans and then their soft
 // labels, or nothing where the network's predictions are no numbers.
 func (t *sampleTask) Do(ctx context.Context, body []byte) ([]byte, error) {
-	if pixels, ok := bytes.CutPrefix(body, pngPiece); ok && len(pixels) > 0 {
+	if pixels, ok := bytes.CutPrefix(body, PNGPiece); ok && len(pixels) > 0 {
 		shape := t.compiled.Base.Codec().Image
 		return images.EncodeBatch(shape.C, shape.H, shape.W, pixels)
 	}
@@ -158,4 +143,11 @@ func (t *sampleTask) Do(ctx context.Context, body []byte) ([]byte, error) {
 		return nil, nil // another worker would fare no better
 	}
 	return floatbits.Append(pixels, labels), err
+}
+
+// FollowTrial gives a generator with the config's settings the guidance of a trial.
+func FollowTrial(g *sampler.Generator, recipe *results.Recipe) {
+	if g.Settings.Tune {
+		g.Settings = recipe.Sample
+	}
 }

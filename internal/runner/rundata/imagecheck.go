@@ -1,4 +1,4 @@
-package runner
+package rundata
 
 import (
 	"github.com/dploda/dploda/dataset"
@@ -18,37 +18,32 @@ type ImageCheck struct {
 
 // Digest answers a crew.Challenge with this key, or refuses images that a new run would refuse.
 func (c ImageCheck) Digest(key [32]byte) (digest [32]byte, _ error) {
-	data, reader := c.Spec.Data, cachingReader(c.State)
+	reader := CachingReader(c.State)
 	reader.Begun = c.Begun
-	train, err := reader.Train(data, c.Folder)
-	if err != nil {
-		return digest, err
-	}
-	units, err := reader.Units(data, c.Folder, train)
-	if err != nil {
-		return digest, err
-	}
-	scored, err := openTestSplit(reader, c.Spec, c.Folder)
+	data, err := Source{c.Spec, c.Folder, reader}.Open()
 	if err == nil && !c.Begun {
-		err = c.admit(train, units, scored)
+		err = c.admit(data)
 	}
 	if err != nil {
 		return digest, err
 	}
-	return challengeDigest(key, train, units, scored), nil
+	return data.Answer(key), nil
 }
 
 // admit makes the checks before the first charge.
-func (c ImageCheck) admit(train dataset.Dataset, units *dataset.Units, scored *testSplit) (err error) {
+func (c ImageCheck) admit(data *Data) (err error) {
 	if !c.Spec.Data.Public {
-		_, err = preflight.Data{Config: c.Spec.Data, Images: train, Units: units}.Check()
+		_, err = data.Preflight(c.Spec).Check()
 	}
 	if err != nil || c.State == "" {
 		return err
 	}
-	sets := []dataset.Dataset{train}
-	if scored != nil {
-		sets = append(sets, scored.images)
-	}
-	return statedir.Others{State: c.State}.RefuseImages(func(key []byte) ([]tags.Tag, error) { return dataset.Likenesses(key, sets...) })
+	return statedir.Others{State: c.State}.RefuseImages(func(key []byte) ([]tags.Tag, error) {
+		return dataset.Likenesses(key, data.Sets()...)
+	})
+}
+
+// Preflight returns the training images as the checks before the first charge take them.
+func (d *Data) Preflight(spec *config.RunSpec) preflight.Data {
+	return preflight.Data{Config: spec.Data, Images: d.Train.Images, Units: d.Train.Units}
 }

@@ -1,4 +1,4 @@
-package runner
+package exact
 
 import (
 	"cmp"
@@ -15,12 +15,9 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/evaluate"
-	"github.com/dploda/dploda/internal/inputs"
-	"github.com/dploda/dploda/internal/nn/encoder"
-	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/evaluate/retrain"
 	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/internal/task"
 	"github.com/dploda/dploda/internal/watch"
@@ -59,14 +56,14 @@ func (a Accuracy) MarshalJSON() ([]byte, error) {
 const accuracyNotice = "These figures are exact and outside ε: keep them as private as the images. " +
 	"Choosing settings by them, or which run to share, is not covered by ε either."
 
-// ExactAccuracy measures the finished run of this config in opts.Out, for the owner of its images.
+// Measure measures the finished run of this config in opts.Out, for the owner of its images.
 // It charges nothing and writes nothing into the run's folder.
-func ExactAccuracy(ctx context.Context, spec *config.RunSpec, opts RunOptions, obs watch.Observer) (*Accuracy, error) {
+func Measure(ctx context.Context, spec *config.RunSpec, opts Options, obs watch.Observer) (*Accuracy, error) {
 	r, err := finishedRun(spec, opts, obs)
 	if err != nil {
 		return nil, err
 	}
-	if err := r.sameEncoderAsFinished(); err != nil {
+	if err := r.CheckEncoderOf(opts.Out); err != nil {
 		return nil, err
 	}
 	images, testedOn, err := r.imagesToTest()
@@ -78,17 +75,17 @@ func ExactAccuracy(ctx context.Context, spec *config.RunSpec, opts RunOptions, o
 	if len(r.Attributes) > 0 {
 		a.Labels = &labels
 		rows := dataset.AttributesOf(images.Dataset)
-		labels, err = r.measureLabels(ctx, filepath.Join(opts.Out, "share"), images, func(i int) attributes.Row { return rows(images.IDs[i]) })
+		labels, err = Labels(ctx, r.Plan, filepath.Join(opts.Out, "share"), images, func(i int) attributes.Row { return rows(images.IDs[i]) })
 		if err != nil {
 			return nil, err
 		}
 	}
 	if !r.Regions.Empty() {
-		if a.Segmentation, err = r.measureRegions(ctx, filepath.Join(opts.Out, "share"), images); err != nil {
+		if a.Segmentation, err = Regions(ctx, r.Plan, r.source, filepath.Join(opts.Out, "share"), images, r.obs); err != nil {
 			return nil, err
 		}
 	}
-	if r.classless() {
+	if r.Classless() {
 		return a, nil
 	}
 	trained, err := r.openClassifier(ctx, opts.Classifier)
@@ -100,43 +97,14 @@ func ExactAccuracy(ctx context.Context, spec *config.RunSpec, opts RunOptions, o
 		return nil, err
 	}
 	a.Scores = section.NewScores(images, predicted, r.Classes)
-	labels = r.withClassRow(labels, a.Scores, nil)
+	labels = WithClassRow(r.Plan, labels, a.Scores, nil)
 	a.BalancedAccuracy, _ = a.Balanced()
 	a.MajorityClass, a.MajorityAccuracy = a.Majority()
 	return a, nil
 }
 
-// finishedRun refuses a folder that is not that of a finished run with the config's settings.
-func finishedRun(spec *config.RunSpec, opts RunOptions, obs watch.Observer) (*run, error) {
-	report, err := readReport(filepath.Join(opts.Out, "share"))
-	if err != nil {
-		return nil, err
-	}
-	if report.Settings != string(spec.Shareable()) {
-		return nil, fmt.Errorf("the run in %s had other settings than this config: give the config that it was made with", opts.Out)
-	}
-	resolved, err := runplan.LoadFinished(spec, cmp.Or(opts.Base, spec.Base))
-	if err != nil {
-		return nil, err
-	}
-	return &run{Plan: resolved, opts: opts, dev: choice.Current(), obs: cmp.Or[watch.Observer](obs, watch.Quiet{})}, nil
-}
-
-func readReport(share string) (*results.Report, error) {
-	path := filepath.Join(share, "report.json")
-	content, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("there is no finished run (%w): name its folder with --run", err)
-	}
-	report := new(results.Report)
-	if err := json.Unmarshal(content, report); err != nil {
-		return nil, fmt.Errorf("%s is damaged: %w", path, err)
-	}
-	return report, nil
-}
-
 // imagesToTest prefers real images that the run did not train on.
-func (r *run) imagesToTest() (_ evaluate.Subset, description string, _ error) {
+func (r *finished) imagesToTest() (_ evaluate.Subset, description string, _ error) {
 	r.obs.Stage("read the images")
 	if test, err := r.testImages(); err != nil || test.Len() > 0 {
 		return test, "the data folder's test images", err
@@ -148,48 +116,15 @@ func (r *run) imagesToTest() (_ evaluate.Subset, description string, _ error) {
 	return heldOut, "the images that the run held out of training", err
 }
 
-// testImages are the data folder's. There may be none, unless the config names some.
-func (r *run) testImages() (none evaluate.Subset, _ error) {
-	test, err := r.reader().Test(r.Spec.Data, r.opts.Data)
-	if err == nil {
-		return evaluate.Subset{Dataset: inputs.AsJoint(r.Spec, test), IDs: encoder.All(test)}, r.checkShape("test images", test)
-	}
-	if r.Spec.Data.Split.HasTest() {
-		return none, err
-	}
-	return none, nil
-}
-
-// splitImages are those that the run trained on, and those that it held out.
-func (r *run) splitImages() (training, heldOut evaluate.Subset, err error) {
-	if err = r.openImages(); err != nil {
-		return training, heldOut, err
-	}
-	trained, held := r.Split(r.train, r.units)
-	all := inputs.AsJoint(r.Spec, r.train)
-	return imagesOf(all, trained), imagesOf(all, held), r.checkShape("images", r.train)
-}
-
-// imagesOf are the images of some units; nil stands for none.
-func imagesOf(all dataset.Dataset, units *dataset.Units) evaluate.Subset {
-	images := evaluate.Subset{Dataset: all}
-	for unit := 0; units != nil && unit < units.Len(); unit++ {
-		for _, i := range units.Images(unit) {
-			images.IDs = append(images.IDs, int(i))
-		}
-	}
-	return images
-}
-
 // openClassifier opens a file, or else the classifier in share/. If the run kept none, it trains one
 // on the synthetic images there.
-func (r *run) openClassifier(ctx context.Context, path string) (task.Predictor, error) {
+func (r *finished) openClassifier(ctx context.Context, path string) (task.Predictor, error) {
 	share, own := filepath.Join(r.opts.Out, "share"), path == ""
 	path = cmp.Or(path, filepath.Join(share, results.ClassifierFile))
 	file, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) && own && r.Generative != nil {
 		var trained *evaluate.Result
-		if trained, err = fitToSamples(ctx, &r.Run, share, r.dev, r.obs); err == nil {
+		if trained, err = retrain.Fit(ctx, &r.Run, share, r.dev, r.obs); err == nil {
 			file = trained.File
 		}
 	}

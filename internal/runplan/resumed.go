@@ -1,4 +1,4 @@
-package runner
+package runplan
 
 import (
 	"errors"
@@ -8,8 +8,8 @@ import (
 	"github.com/dploda/dploda/internal/storage/rundir"
 )
 
-// sameEncoder compares the encoder with the one that the run began with.
-func (r *run) sameEncoder(began rundir.Identity) error {
+// CheckEncoder refuses another encoder than the one that a run began with.
+func (r *Plan) CheckEncoder(began *rundir.Identity) error {
 	err := r.Encoder.CheckSettings(began.EncoderSettings)
 	if !strings.HasSuffix(began.Base, r.EncoderHash()) {
 		err = errors.New("its weights differ")
@@ -20,10 +20,10 @@ func (r *run) sameEncoder(began rundir.Identity) error {
 	return nil
 }
 
-// sameEncoderAsFinished is sameEncoder for a finished run, unless its folder is a copy without private/.
-func (r *run) sameEncoderAsFinished() error {
-	if began, ok := identityIn(r.opts.Out); ok {
-		return r.sameEncoder(began)
+// CheckEncoderOf is CheckEncoder for the run in a folder, unless that is a copy without private/.
+func (r *Plan) CheckEncoderOf(folder string) error {
+	if began, ok := rundir.ReadIdentity(folder); ok {
+		return r.CheckEncoder(&began)
 	}
 	return nil
 }

@@ -1,8 +1,10 @@
-package runner
+// Package retrain trains a finished run's classifier again. It reads share/ alone, and so costs no ε.
+package retrain
 
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -28,37 +30,36 @@ import (
 	"github.com/dploda/dploda/pipeline/sampling"
 )
 
-// RetrainOptions say which run's classifier is trained again, and how.
-type RetrainOptions struct {
+// Options say which run's classifier is trained again, and how.
+type Options struct {
 	Files  sampling.SharedFiles // Run, and Base if images are drawn
 	Out    string
 	Images *int // so many are drawn into Out; nil: the run's own are read
 	Epochs int  // the least; 0: the run's
 }
 
-// Retrained is a classifier that was trained after its run.
-type Retrained struct {
+// Result is a classifier that was trained after its run.
+type Result struct {
 	File string `json:"file"`
 	*results.Classifier
 }
 
-// Retrain trains a finished run's classifier again until it fits the synthetic images. It reads
-// share/ alone, and so costs no ε.
-func Retrain(ctx context.Context, opts RetrainOptions, obs watch.Observer) (*Retrained, error) {
-	return retrain(ctx, opts, nil, func(ctx context.Context, run *phase.Run, folder string) (*evaluate.Result, error) {
-		return fitToSamples(ctx, run, folder, choice.Current(), obs)
+// Run trains a finished run's classifier again until it fits the synthetic images.
+func Run(ctx context.Context, opts Options, obs watch.Observer) (*Result, error) {
+	return RunOn(ctx, opts, nil, func(ctx context.Context, run *phase.Run, folder string) (*evaluate.Result, error) {
+		return Fit(ctx, run, folder, choice.Current(), obs)
 	}, obs)
 }
 
-func (opts RetrainOptions) share() string {
+func (opts Options) share() string {
 	if disk.Exists(opts.Files.Run, "share") {
 		return filepath.Join(opts.Files.Run, "share")
 	}
 	return opts.Files.Run
 }
 
-// Inputs checks the options against the run, and lists the files that Retrain would read.
-func (opts RetrainOptions) Inputs() (*sampling.Inputs, error) {
+// Inputs checks the options against the run, and lists the files that Run would read.
+func (opts Options) Inputs() (*sampling.Inputs, error) {
 	report, _, err := readShared(opts.share())
 	if err != nil {
 		return nil, err
@@ -67,19 +68,20 @@ func (opts RetrainOptions) Inputs() (*sampling.Inputs, error) {
 		return sampling.SampleOptions{Files: opts.Files, Images: opts.Images}.Inputs()
 	}
 	in := &sampling.Inputs{Name: report.Name, Paths: map[string]string{}}
-	for _, name := range []string{"report.json", sampler.AdapterFile, samplesFile} {
+	for _, name := range []string{"report.json", sampler.AdapterFile, results.ArchiveFile} {
 		in.Paths[name] = filepath.Join(opts.share(), name)
 	}
 	return in, nil
 }
 
-// usualFormats are the default of `dploda sample`.
-var usualFormats = []string{sampling.FormatNPZ, sampling.FormatFolder, sampling.FormatGrid}
+// UsualFormats are the default of `dploda sample`.
+var UsualFormats = []string{sampling.FormatNPZ, sampling.FormatFolder, sampling.FormatGrid}
 
-// fitter trains a run's first classifier on the synthetic images in a folder.
-type fitter func(ctx context.Context, run *phase.Run, folder string) (*evaluate.Result, error)
+// Fitter trains a run's first classifier on the synthetic images in a folder.
+type Fitter func(ctx context.Context, run *phase.Run, folder string) (*evaluate.Result, error)
 
-func retrain(ctx context.Context, opts RetrainOptions, remote sampling.Remote, fit fitter, obs watch.Observer) (*Retrained, error) {
+// RunOn is Run on other machines: remote draws the images, and fit trains on them.
+func RunOn(ctx context.Context, opts Options, remote sampling.Remote, fit Fitter, obs watch.Observer) (*Result, error) {
 	share := opts.share()
 	report, run, err := readShared(share)
 	if err != nil {
@@ -95,7 +97,7 @@ func retrain(ctx context.Context, opts RetrainOptions, remote sampling.Remote, f
 	from := share
 	if opts.Images != nil {
 		from = opts.Out
-		_, err = sampling.Sample(ctx, sampling.SampleOptions{Files: opts.Files, Out: opts.Out, Images: opts.Images, Formats: usualFormats, Remote: remote}, obs)
+		_, err = sampling.Sample(ctx, sampling.SampleOptions{Files: opts.Files, Out: opts.Out, Images: opts.Images, Formats: UsualFormats, Remote: remote}, obs)
 	} else {
 		err = os.MkdirAll(opts.Out, 0o755)
 	}
@@ -110,13 +112,13 @@ func retrain(ctx context.Context, opts RetrainOptions, remote sampling.Remote, f
 	if err != nil {
 		return nil, err
 	}
-	r := &Retrained{path, trained.Report}
+	r := &Result{path, trained.Report}
 	return r, disk.Write(r.File, file)
 }
 
 // readShared returns what a share/ says of its run: the classes, and the settings of the classifier.
 func readShared(share string) (*results.Report, *phase.Run, error) {
-	report, err := readReport(share)
+	report, err := ReadReport(share)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -145,14 +147,14 @@ func readShared(share string) (*results.Report, *phase.Run, error) {
 	return report, &phase.Run{Spec: &config.RunSpec{Seed: settings.Seed, Evaluate: settings.Evaluate}, Classes: recipe.Classes}, nil
 }
 
-// openSamples reads the synthetic images of a share/ or of `dploda sample`, without their soft labels.
-func openSamples(folder string, classes []string) (*dataset.Opened, error) {
-	return dataset.Source{Kind: dataset.KindNPZ, Folder: folder, Images: []string{samplesFile}, Classes: classes}.Open(dataset.Train)
+// OpenSamples reads the synthetic images of a share/ or of `dploda sample`, without their soft labels.
+func OpenSamples(folder string, classes []string) (*dataset.Opened, error) {
+	return dataset.Source{Kind: dataset.KindNPZ, Folder: folder, Images: []string{results.ArchiveFile}, Classes: classes}.Open(dataset.Train)
 }
 
-// fitToSamples trains the run's first classifier in this process, on the synthetic images in a folder.
-func fitToSamples(ctx context.Context, run *phase.Run, folder string, dev device.Device, obs watch.Observer) (*evaluate.Result, error) {
-	synthetic, c, err := prepareFit(run, folder, obs)
+// Fit trains the run's first classifier in this process, on the synthetic images in a folder.
+func Fit(ctx context.Context, run *phase.Run, folder string, dev device.Device, obs watch.Observer) (*evaluate.Result, error) {
+	synthetic, c, err := Prepare(run, folder, obs)
 	if err != nil {
 		return nil, err
 	}
@@ -160,22 +162,22 @@ func fitToSamples(ctx context.Context, run *phase.Run, folder string, dev device
 	return evaluate.Fit(ctx, synthetic, c)
 }
 
-// prepareFit returns a folder's synthetic images, and the classifier's config without a pool.
-func prepareFit(run *phase.Run, folder string, obs watch.Observer) (_ dataset.Dataset, c classifier.Config, _ error) {
+// Prepare returns a folder's synthetic images, and the classifier's config without a pool.
+func Prepare(run *phase.Run, folder string, obs watch.Observer) (_ dataset.Dataset, c classifier.Config, _ error) {
 	obs.Stage("train a classifier on the synthetic images")
-	opened, err := openSamples(folder, run.Classes)
+	opened, err := OpenSamples(folder, run.Classes)
 	if err != nil {
 		return nil, c, err
 	}
 	layout := images.Layout{Images: opened.Len(), Classes: run.Classes}
 	layout.C, layout.H, layout.W = opened.Shape()
-	soft, err := images.ReadNPZ(filepath.Join(folder, samplesFile), layout, func([]uint8) error { return nil })
+	soft, err := images.ReadNPZ(filepath.Join(folder, results.ArchiveFile), layout, func([]uint8) error { return nil })
 	synthetic := dataset.Dataset(opened)
 	if err == nil && soft != nil {
 		synthetic, err = dataset.NewSoft(opened.Memory, slices.Collect(slices.Chunk(soft, len(run.Classes))))
 	}
 	if err != nil {
-		return nil, c, fmt.Errorf("%s: %w", filepath.Join(folder, samplesFile), err)
+		return nil, c, fmt.Errorf("%s: %w", filepath.Join(folder, results.ArchiveFile), err)
 	}
 	c = evaluate.Config(run, runtime.NumCPU())
 	c.Observe = func(step, steps int) {
@@ -185,8 +187,22 @@ func prepareFit(run *phase.Run, folder string, obs watch.Observer) (_ dataset.Da
 }
 
 // Summary is the result for a terminal.
-func (r *Retrained) Summary() string {
+func (r *Result) Summary() string {
 	return fmt.Sprintf("%s: trained for %s on %s, and gets %.1f %% of them right. It cost no ε.\n"+
 		"The run's score is not of this classifier. The owner of the images can measure it, outside ε:\n  dploda accuracy CONFIG --classifier %[1]s\n",
 		r.File, terminal.Count(r.Epochs, "epoch"), terminal.Count(r.TrainedImages, "synthetic image"), 100**r.Fit)
+}
+
+// ReadReport reads the report of a finished run.
+func ReadReport(share string) (*results.Report, error) {
+	path := filepath.Join(share, "report.json")
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("there is no finished run (%w): name its folder with --run", err)
+	}
+	report := new(results.Report)
+	if err := json.Unmarshal(content, report); err != nil {
+		return nil, fmt.Errorf("%s is damaged: %w", path, err)
+	}
+	return report, nil
 }

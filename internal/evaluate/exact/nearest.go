@@ -1,4 +1,4 @@
-package runner
+package exact
 
 import (
 	"bytes"
@@ -13,8 +13,11 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/evaluate/nearest"
+	"github.com/dploda/dploda/internal/evaluate/retrain"
+	"github.com/dploda/dploda/internal/runner/rundata"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
 
@@ -31,7 +34,7 @@ const nearestNotice = "The page shows real images, and these figures are exact a
 
 // FindNearest writes private/nearest.html for the finished run of this config in opts.Out. samples is
 // a folder of `dploda sample`, or "" for the run's own images. It charges nothing, and leaves share/ as it is.
-func FindNearest(ctx context.Context, spec *config.RunSpec, opts RunOptions, samples string, obs watch.Observer) (*Nearest, error) {
+func FindNearest(ctx context.Context, spec *config.RunSpec, opts Options, samples string, obs watch.Observer) (*Nearest, error) {
 	r, err := finishedRun(spec, opts, obs)
 	if err != nil {
 		return nil, err
@@ -52,7 +55,7 @@ func FindNearest(ctx context.Context, spec *config.RunSpec, opts RunOptions, sam
 	} else if test.Len() > 0 {
 		sets.HeldOut = test
 	}
-	if err := r.checkShape("synthetic images", sets.Synthetic); err != nil {
+	if err := rundata.CheckShape(r.Plan, "synthetic images", sets.Synthetic); err != nil {
 		return nil, err
 	}
 	if sets.Training.Len() == 0 {
@@ -79,8 +82,8 @@ func FindNearest(ctx context.Context, spec *config.RunSpec, opts RunOptions, sam
 
 // openPublished reads the synthetic images in a folder.
 func openPublished(folder string, classes []string) (dataset.Dataset, error) {
-	if disk.Exists(folder, samplesFile) || !disk.Exists(folder) {
-		return openSamples(folder, classes)
+	if disk.Exists(folder, results.ArchiveFile) || !disk.Exists(folder) {
+		return retrain.OpenSamples(folder, classes)
 	}
 	set, err := sampling.Read(folder)
 	if parquet := filepath.Join(folder, "samples.parquet"); err != nil && disk.Exists(parquet) { // it may have been copied alone

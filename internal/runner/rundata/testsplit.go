@@ -1,0 +1,107 @@
+package rundata
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/runplan"
+)
+
+// CheckScored refuses test images that the score cannot count, and returns warnings for their owner.
+func (s Source) CheckScored(p *runplan.Plan, d *Data) (warnings []string, _ error) {
+	if d.Scored == nil {
+		return nil, nil
+	}
+	if _, most := p.Capacity(); d.Scored.Units.Len() > most {
+		return nil, fmt.Errorf("score.test_images: the run has room for %s, and the test images are more: "+
+			"take fewer, or raise data.nominal_size", p.Units(most))
+	}
+	n, err := s.testImagesOfTrainedUnits(d)
+	if err != nil {
+		return nil, err
+	}
+	if n > 0 {
+		warnings = append(warnings, fmt.Sprintf("WARNING: units that have training images also have %s: "+
+			"ε holds for them, but the score will be too optimistic", terminal.Count(n, "test image")))
+	}
+	if slices.ContainsFunc(p.Mechanisms, func(m plan.Mechanism) bool { return m.Parallel }) {
+		n, err := CheckDisjoint(d.Scored.Images, d.Train.Images)
+		if err != nil {
+			return warnings, err
+		}
+		if n > 0 {
+			warnings = append(warnings, fmt.Sprintf("WARNING: the training images have copies of %s: ε holds for "+
+				"each copy on its own, and for both together only without score.parallel", terminal.Count(n, "test image")))
+		}
+	}
+	return warnings, CheckShape(p, "test images", d.Scored.Images)
+}
+
+// CheckDisjoint checks the premise of parallel composition, and counts the test images that have a copy among the
+// training images. Images in arrays have no names, so an array that is read for both shows only by its pixels.
+func CheckDisjoint(test, train dataset.Dataset) (int, error) {
+	n := copies(test, train)
+	if n > 0 && (n >= min(test.Len(), train.Len()) || shareAFile(test, train)) {
+		return n, errors.New("score.parallel needs test images that are not trained on, and the same files are read " +
+			"for both: keep each in one split, or replace score.test_images by score.held_out")
+	}
+	return n, nil
+}
+
+// shareAFile reports whether a file is in both sets, as after a manifest was edited.
+func shareAFile(a, b dataset.Dataset) bool {
+	known := map[string]bool{}
+	for _, path := range pathsOf(a) {
+		known[path] = true
+	}
+	return slices.ContainsFunc(pathsOf(b), func(path string) bool { return known[path] })
+}
+
+func pathsOf(d dataset.Dataset) (paths []string) {
+	if files, ok := d.(*dataset.Opened); ok {
+		for i := range files.Names {
+			paths = append(paths, files.Path(i))
+		}
+	}
+	return paths
+}
+
+// copies counts the images that another set has too.
+func copies(some, among dataset.Dataset) (n int) {
+	known := map[[sha256.Size]byte]bool{}
+	for i := range among.Len() {
+		known[sha256.Sum256(among.Image(i))] = true
+	}
+	for i := range some.Len() {
+		if known[sha256.Sum256(some.Image(i))] {
+			n++
+		}
+	}
+	return n
+}
+
+func (s Source) testImagesOfTrainedUnits(d *Data) (n int, _ error) {
+	train, fromFiles := d.Train.Images.(*dataset.Opened)
+	if !fromFiles || !s.Spec.Data.Grouped() {
+		return 0, nil
+	}
+	grouping, groupingErr := inputs.Grouping(s.Spec.Data, s.Folder)
+	trainNames, trainErr := grouping.Names(train)
+	testNames, testErr := grouping.Names(d.Scored.Images.(*dataset.Opened))
+	trained := map[string]bool{}
+	for _, name := range trainNames {
+		trained[name] = true
+	}
+	for _, name := range testNames {
+		if trained[name] {
+			n++
+		}
+	}
+	return n, errors.Join(groupingErr, trainErr, testErr)
+}
