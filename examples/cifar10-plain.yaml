@@ -1,4 +1,4 @@
-# DP-LoDA as published, on a base that saw CIFAR-100 and not CIFAR-10. No mixture, prototypes or teacher.
+# DP-LoDA as published, on a base that saw CIFAR-100 and not CIFAR-10. No mixture or guide.
 #   dploda pretrain examples/pretrain-cifar100.yaml --data CIFAR100 --out bases/cifar100
 #   dploda run examples/cifar10-plain.yaml --data DIR
 name: cifar10-plain

@@ -1,5 +1,5 @@
 # DP-LoDA as published: a frozen class-conditional base, adapters on its convolutions, DP-SGD, and
-# sampling from pure noise. No mixture, prototypes, teacher or public images.
+# sampling from pure noise. No mixture or guide.
 #   dploda run examples/mnist-plain.yaml --data DIR
 name: mnist-plain
 data:

@@ -22,7 +22,6 @@ unet:
   attention_head_dim: 64 # one head
 codec:
   unshuffle: 2
-prototype_channel: true
 train:
   images: 256000
   batch: 32
@@ -31,4 +30,3 @@ train:
   weight_decay: 0.05
   zero_init: true
   ema: 0.995
-  prototype_clusters: 4

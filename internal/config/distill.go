@@ -1,6 +1,6 @@
 package config
 
-// Distill is superseded (docs/other-methods.md). It configures images that are optimised to match private clusters of the teacher's features.
+// Distill is superseded: a stored config may have it, and a new run refuses it (docs/compatibility.md).
 type Distill struct {
 	// Epsilon is the ε that the clusters alone would cost. It is part of the run's budget.
 	Epsilon float64 `yaml:"epsilon"`

@@ -4,7 +4,7 @@ package config
 // Its keys are described for format 6.
 type Guide struct {
 	// Format is the version of the method, 6 under `defaults: tuned` and else 3.
-	// docs/compatibility.md says what the other keys mean below 6.
+	// A new run needs 6.
 	Format int `yaml:"format,omitempty"`
 	// Share is the guide's fraction of the privacy budget, as μ². It adds up with the mixture's, and the adapters get the rest; beyond a sum of 0.99, both are scaled down.
 	// Its tuned value follows from ε and the number of units; the default belongs to format 3.

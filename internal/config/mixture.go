@@ -4,7 +4,7 @@ package config
 // format 6. The defaults belong to format 3, which holds without `format`, so set share and noise too.
 type Mixture struct {
 	// Format is the version of the method. Its tuned value is 6, or 3 for latent bases and for more than 500 classes.
-	// docs/compatibility.md says what the other keys mean below 6.
+	// A new run refuses 4 and 5.
 	Format int `yaml:"format,omitempty"`
 	// Share is the mixture's fraction of the privacy budget, as μ². Its tuned value follows from ε and the number of units.
 	Share float64 `yaml:"share"`

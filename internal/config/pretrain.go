@@ -32,14 +32,13 @@ type PretrainSpec struct {
 	Train    Train  `yaml:"train"`
 	// Grids is the number of sample grids that are saved at even intervals, the last at the end of the training.
 	Grids int `yaml:"grids"`
-	// Knowledge is what runs on private images find beside the network; nil: nothing.
+	// Knowledge is only in stored configs.
 	Knowledge *Knowledge `yaml:"knowledge,omitempty"`
 
 	Overrides []Override `yaml:"-"` // the keys that the file does not decide
 }
 
-// Knowledge is public knowledge that a base brings along: a network that tells what images
-// show, and some of the images themselves.
+// Knowledge is superseded: a stored config may have it, and a new pre-training refuses it (docs/compatibility.md).
 type Knowledge struct {
 	// Encoder names the feature network that is stored with the base: a ResNet's folder or hf: name, builtin:edges, or a
 	// file from 'dploda features'. Without it the base has none.

@@ -71,7 +71,7 @@ const (
 	ReplaceOne = "replace-one"
 )
 
-// Prototypes is superseded (docs/other-methods.md). It configures the release of class and cluster means.
+// Prototypes is superseded: a stored config may have it, and a new run refuses it (docs/compatibility.md).
 type Prototypes struct {
 	// Clusters is the number of means that are released for each class.
 	Clusters int `yaml:"clusters"`

@@ -1,7 +1,6 @@
 package config
 
-// Teacher is superseded (docs/other-methods.md). It configures a classifier of the private images' features, which gives the run's images
-// soft labels and may choose public ones.
+// Teacher is superseded: a stored config may have it, and a new run refuses it (docs/compatibility.md).
 type Teacher struct {
 	// Epsilon is the ε that the teacher alone would cost. It is part of the run's budget.
 	Epsilon float64 `yaml:"epsilon"`

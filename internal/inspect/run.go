@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/process/logs"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/internal/stored"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
@@ -27,11 +28,16 @@ type runFacts struct {
 	Complete   bool            `json:"complete"`
 	Metrics    *metricsFacts   `json:"metrics,omitempty"`
 	Report     *results.Report `json:"report,omitempty"`
+
+	refusal error // of its superseded method, if it has one
 }
 
 func (f *runFacts) title() string {
 	if f.Complete {
 		return "the folder of run " + f.Name + ", which is complete"
+	}
+	if f.refusal != nil {
+		return "the folder of run " + f.Name + ", which is not complete: " + f.refusal.Error()
 	}
 	return "the folder of run " + f.Name + ", which is not complete: the same command goes on with it"
 }
@@ -67,6 +73,7 @@ func inspectRun(path string) (facts, error) {
 		return nil, err
 	}
 	f.Name = spec.Name
+	f.refusal = stored.RefuseRun(spec)
 	for _, stage := range []string{rundir.StageFinetune, rundir.StageSample, rundir.StageReport} {
 		if disk.Exists(path, "stages", stage) {
 			f.StagesDone = append(f.StagesDone, stage)

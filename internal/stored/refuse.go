@@ -26,7 +26,7 @@ func RefuseRun(r *config.RunSpec) error {
 	case r.Mixture != nil && !r.Mixture.Current() && !r.Mixture.ForLatents():
 		return superseded(fmt.Sprint("mixture.format ", r.Mixture.Format), byInit)
 	case r.Guide != nil && r.Guide.Format == 0:
-		return superseded("a guide without guide.format (format 3)", byInit)
+		return superseded("a guide without guide.format (format 3)", "add format: 6 or "+byInit)
 	case r.Guide != nil && !r.Guide.Current():
 		return superseded(fmt.Sprint("guide.format ", r.Guide.Format), byInit)
 	}

@@ -175,7 +175,9 @@ class Store:
         shown = json.loads(self.dploda("ledger", "show", "--state", state, "--json"))
         return pick(shown, ("entries", "head")) | {
             "domains": [pick(domain, DOMAIN) for domain in shown["domains"]],
-            "runs": [pick(r, RUN) | {"phases": [pick(p, MECHANISM + PROGRESS) for p in r["phases"]]} for r in shown["runs"]],
+            "runs": [
+                pick(r, RUN) | {"phases": [pick(p, MECHANISM + PROGRESS) for p in r["phases"]]} for r in shown["runs"]
+            ],
         }
 
     def statement(self, run: Path) -> Any:
@@ -195,7 +197,8 @@ class Store:
             flags += ["--encoder", self.root / "site/encoder"]
         out = Path(tempfile.mkdtemp(dir=self.work))
         self.dploda("export", *flags, "--format", "diffusers", "--out", out / "exported")
-        self.dploda("sample", *flags, "--n", SAMPLES, "--seed", 4, "--format", "npz", "--device", "cpu", "--out", out / "drawn")
+        flags += ["--n", SAMPLES, "--seed", 4, "--format", "npz", "--device", "cpu"]
+        self.dploda("sample", *flags, "--out", out / "drawn")
         return summarise(out / "drawn/samples.npz") | {
             "classes": json.loads((out / "drawn/sample.json").read_text())["classes"],
             "exported": {p.name: True for p in sorted((out / "exported").glob("*.safetensors"))},
@@ -218,10 +221,13 @@ class Store:
                 seen.add(adapter.read_bytes())
                 yield "model", adapter.parent
 
+    def open(self, kind: str, path: Path) -> None:
+        self.same(kind, path, getattr(self, kind)(path))
+
     def open_all(self) -> None:
         named = [name.split(" ", 1) for name in self.recorded if not name.startswith("near ")]
         for kind, path in self.discover() if self.options.record else [(k, self.root / p) for k, p in named]:
-            self.check(f"{kind} {path.relative_to(self.root)}", lambda k, p: self.same(k, p, getattr(self, k)(p)), kind, path)
+            self.check(f"{kind} {path.relative_to(self.root)}", self.open, kind, path)
 
     # The steps of steps.tsv. Each method takes the fields of its line.
 
@@ -250,7 +256,7 @@ class Store:
         self.out(text)
 
     def start(self, name: str, command: str) -> None:
-        with open(self.work / f"{name}.log", "wb") as log:
+        with Path(self.work / f"{name}.log").open("wb") as log:
             self.background[name] = subprocess.Popen(
                 ["bash", "-c", f"exec {command}"], cwd=self.folder, env=self.env,
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log,
@@ -281,7 +287,8 @@ class Store:
             charged = new["steps_charged"] - old["steps_charged"]
             require(0 <= charged <= old["steps_planned"] - old["steps_committed"], f"from {old} to {new}")
         if was["epsilon_budget"] is not None:  # else it is in test mode, and has no statement
-            require(was["epsilon_spent"] * (1 - 1e-4) <= now["epsilon_spent"] <= was["epsilon_budget"], f"ε {now['epsilon_spent']}")
+            spent = now["epsilon_spent"]
+            require(was["epsilon_spent"] * (1 - 1e-4) <= spent <= was["epsilon_budget"], f"ε is {spent}")
             self.statement(self.folder / out)
 
     def finish(self, config: str, out: str) -> None:
@@ -328,7 +335,8 @@ class Store:
                 if step == "only" and self.shell(fields[0]) != 0:
                     print(f"left out: {self.release.name} {name}, which needs: {fields[0]}")
                     return
-                if step != "only" and not self.check(f"{name}: {step} {' '.join(fields)}", getattr(self, step), *fields):
+                what = f"{name}: {step} {' '.join(fields)}"
+                if step != "only" and not self.check(what, getattr(self, step), *fields):
                     return
         finally:
             for process in self.background.values():

@@ -62,7 +62,7 @@ func generate(root string) (text string, unexplained []string, _ error) {
 				return "", nil, fmt.Errorf("no file matches %s", pattern)
 			}
 			for _, path := range paths {
-				if strings.HasSuffix(path, "_test.go") || strings.HasSuffix(filepath.Dir(path), "test") || filepath.Base(path) == "audit.go" || strings.HasPrefix(filepath.Base(path), "superseded") {
+				if strings.HasSuffix(path, "_test.go") || strings.HasSuffix(filepath.Dir(path), "test") || filepath.Base(path) == "audit.go" {
 					continue
 				}
 				f, err := parse(path, nil)

@@ -197,7 +197,7 @@ var layers = map[string][]string{
 	"internal/report/page": {"pipeline/privacy", "pipeline/results", "internal/watch", "dp/ledger", "dataset", "LIBRARIES"},
 	// Public images: no part of the privacy mechanism.
 	"internal/pretraining": {"internal/pretraining/denoise", "internal/public", "internal/crew", "internal/inputs", "internal/sampler", "internal/watch", "MODELS", "WORKERS", "COORDINATOR", "checkpoint", "dataset", "LIBRARIES"},
-	"internal/inspect":     {"internal/inputs", "internal/runplan", "internal/audit", "pipeline/privacy", "pipeline/results", "MODELS", "dp/ledger", "checkpoint", "COORDINATOR", "dataset", "LIBRARIES"},
+	"internal/inspect":     {"internal/stored", "internal/inputs", "internal/runplan", "internal/audit", "pipeline/privacy", "pipeline/results", "MODELS", "dp/ledger", "checkpoint", "COORDINATOR", "dataset", "LIBRARIES"},
 	// The processes of a cluster give coordinator and pipeline their surroundings.
 	"internal/cluster": {"RUN", "COORDINATOR", "checkpoint", "WORKERS", "LIBRARIES"},
 	// ... and disturbs whole clusters, whose ledgers it reads.
