@@ -20,7 +20,6 @@ import (
 	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/internal/section"
 	"github.com/dploda/dploda/internal/storage/rundir"
-	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/worker"
@@ -85,11 +84,6 @@ type Generative interface {
 	Times() diffusion.Range           // at which the adapter is on
 }
 
-// A Checker is a Phase that can fail on this machine. Check runs before the ledger knows the run, on random public images.
-type Checker interface {
-	Check(context.Context, *Worker) error
-}
-
 // Info is what a run must know of a phase. Phases embed it.
 type Info struct {
 	Name       string           // of its section in the config
@@ -105,10 +99,8 @@ type Info struct {
 	Releases string
 	Assumes  []string
 
-	File       string          // what it leaves in share/ for sampling
-	SoftLabels bool            // it gives each image a probability for each class
-	Public     dataset.Dataset // public images that it may hand out
-	Ablations  []Ablation
+	File      string // what it leaves in share/ for sampling
+	Ablations []Ablation
 }
 
 // About implements Phase.
@@ -128,7 +120,6 @@ type Ablation struct {
 	Files     []string
 	Untrained bool
 	Images    int
-	Hard      bool // without soft labels
 	// Row is its row in the phase's part of the report.
 	Row section.Ablation
 }
@@ -146,7 +137,6 @@ type Worker struct {
 	Units   *dataset.Units       // that the phase reads
 	Device  device.Device
 	Threads int
-	Earlier []worker.Task // of the mechanisms before this one
 	// Attributes returns those of an image of Data. It is nil in a run without any.
 	Attributes func(image int) attributes.Row
 	// Annotation returns the masks or boxes of an image of Data. It is nil in a run without any.
@@ -204,7 +194,6 @@ type Forecast struct {
 	// over the noise multiplier. The verdict then follows from it.
 	ClassSignal float64
 	Thinned     float64 // the fraction of its μ² that is lost since it does not read all units
-	NotDrawn    int     // images of the run that the phase makes in place of the network
 	CacheBytes  int64   // that each worker holds while the phase lasts
 }
 
@@ -213,8 +202,6 @@ type Work struct {
 	Name      string // of its rate
 	Images    int    // in the whole run
 	PerSample int    // so many more for each synthetic image, which count as sampling
-	Repeat    int    // Steps that an image takes; 0 means 1
-	Serial    bool   // a worker does it on one thread
 	// Step is timed on one thread and random images; nil takes the rate of an earlier Work of this Name.
 	Step func(context.Context, *Worker) (*bench.Step, error)
 }
@@ -226,7 +213,6 @@ type Outcome struct {
 	Test         dataset.Dataset    // real held-out images; nil unless the data are declared public
 	Folder       *rundir.Folder
 	Device       device.Device
-	Observer     watch.Observer
 }
 
 // Summarise returns the section of a phase that has only a sentence to say, beside its cost.
@@ -234,7 +220,7 @@ func (o *Outcome) Summarise(summary string) section.Section {
 	return section.Section{Phase: &section.Phase{Summary: summary, EpsilonAlone: o.EpsilonAlone}}
 }
 
-// Find returns the first of the phases, tasks or learners that is a T. A Fit stands for its Estimator too.
+// Find returns the first of the phases or learners that is a T. A Fit stands for its Estimator too.
 func Find[T, E any](among []E) (found T, ok bool) {
 	for _, e := range among {
 		found, ok = any(e).(T)

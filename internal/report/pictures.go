@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/display/charts"
@@ -33,7 +32,7 @@ func (r *Run) writePage(report *results.Report, statement *privacy.Statement) er
 		}
 		pictures[name] = content
 	}
-	if r.Spec.Mixture != nil && report.Origins().Drawn == report.SyntheticImages {
+	if r.Spec.Mixture != nil {
 		delete(pictures, results.SamplesFile) // it shows nothing but a part of the gallery
 	}
 	content, err := report.HTML(statement, pictures)
@@ -48,30 +47,16 @@ const galleryImages = 36
 
 // DrawSamples writes share/samples.png, and gives the report its gallery. No private image is in them.
 func (r *Run) DrawSamples(m *sampler.Generator, synthetic, before dataset.Dataset, report *results.Report) error {
-	origins := report.Origins()
 	marked := images.WithOrigins{Set: synthetic, Regions: m.Regions()}
 	report.Gallery = results.NewGallery(marked, galleryImages)
 	report.Gallery.AddLabels(marked, m.Metadata())
-	grid := images.Grid{Title: fmt.Sprintf("%s: %s images", r.Spec.Name, origins.Kind()), RowLabels: r.rowLabels(), Scale: 2}
+	grid := images.Grid{Title: fmt.Sprintf("%s: synthetic images", r.Spec.Name), RowLabels: r.rowLabels(), Scale: 2}
 	columns := 2 * sampler.GridColumns
 	if r.Spec.Mixture == nil {
 		columns = sampler.GridColumns
-		grid.Panels = []images.Panel{{Title: "before fine-tuning", Rows: rowsOf(before, columns, nil)}}
+		grid.Panels = []images.Panel{{Title: "before fine-tuning", Rows: rowsOf(before, columns)}}
 	}
-	others, distilled := r.afterTitle(), func(i int) bool { return m.Origin(i) == results.OriginDistilled }
-	if origins.Public > 0 && origins.Drawn > 0 {
-		others += ": drawn, or the surest public images"
-	} else if origins.Public > 0 {
-		others += ": public images, the surest"
-	}
-	for _, panel := range []images.Panel{
-		{Title: r.afterTitle() + ": distilled", Rows: rowsOf(marked, columns, distilled)},
-		{Title: others, Rows: rowsOf(marked, columns, func(i int) bool { return !distilled(i) })},
-	} {
-		if len(slices.Concat(panel.Rows...)) > 0 {
-			grid.Panels = append(grid.Panels, panel)
-		}
-	}
+	grid.Panels = append(grid.Panels, images.Panel{Title: r.afterTitle(), Rows: rowsOf(marked, columns)})
 	return grid.Write(r.Folder.Share("samples.png"))
 }
 
@@ -100,20 +85,20 @@ func (r *Run) DrawComparison(train, synthetic dataset.Dataset) error {
 	grid := images.Grid{
 		Title: fmt.Sprintf("%s: real beside synthetic", r.Spec.Name), RowLabels: r.rowLabels(), Scale: 2,
 		Panels: []images.Panel{
-			{Title: "real", Rows: rowsOf(train, sampler.GridColumns, nil)},
-			{Title: "synthetic", Rows: rowsOf(synthetic, sampler.GridColumns, nil)},
+			{Title: "real", Rows: rowsOf(train, sampler.GridColumns)},
+			{Title: "synthetic", Rows: rowsOf(synthetic, sampler.GridColumns)},
 		},
 	}
 	return grid.Write(r.Folder.Private("compare.png"))
 }
 
-// rowsOf takes the first images of each class that are shown; nil shows all.
-func rowsOf(d images.Set, columns int, shown func(i int) bool) [][]images.Image {
+// rowsOf takes the first images of each class.
+func rowsOf(d images.Set, columns int) [][]images.Image {
 	classes, regions := len(d.Classes()), images.LayoutOf(d).Regions
 	rows := make([][]images.Image, classes)
 	for i, full := 0, 0; i < d.Len() && full < classes; i++ {
 		k := d.Label(i)
-		if len(rows[k]) == columns || shown != nil && !shown(i) {
+		if len(rows[k]) == columns {
 			continue
 		}
 		rows[k] = append(rows[k], regions.Outlined(i, images.At(d, i)))

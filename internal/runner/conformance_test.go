@@ -131,12 +131,13 @@ func (s *subject) tasks(t *testing.T, units population, dev device.Device, threa
 	w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: dev, Threads: threads, Attributes: specimen.Attributes(s.Run, data), Annotation: runplan.RandomAnnotations(s.Regions, data)}
 	w.Latents, err = rundata.Encoding{Plan: &runplan.Plan{Run: *s.Run}, Device: dev, Threads: threads}.Latents(t.Context(), data)
 	must(t, err)
+	var all []worker.Task
 	for i, m := range s.mechanisms {
 		task, err := s.owners[i].Task(m, new(w))
 		must(t, err)
-		w.Earlier = append(w.Earlier, task)
+		all = append(all, task)
 	}
-	return w.Earlier
+	return all
 }
 
 func (s *subject) learners(t *testing.T) []phase.Learner {

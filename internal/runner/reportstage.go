@@ -36,7 +36,7 @@ func writeReport(ctx context.Context, p *prepared, d *dispatcher, s *samples, e 
 	}
 	out := &report.Run{Plan: planOf(p, s), Folder: p.folder, ID: p.runID(), Ledger: view, TestMode: p.testMode()}
 	rep := out.New(p.dev.Kind())
-	outcome := phase.Outcome{Test: p.test, Folder: p.folder, Device: p.dev, Observer: p.obs}
+	outcome := phase.Outcome{Test: p.test, Folder: p.folder, Device: p.dev}
 	if s != nil {
 		outcome.Generator = s.model.Generator
 	}

@@ -88,7 +88,7 @@ func writeSamples(ctx context.Context, p *prepared, d *dispatcher, o imageOrder)
 		return nil, false, err
 	}
 	p.obs.Stage("write the images")
-	set := images.WithOrigins{Set: drawn, Origin: m.Origins(drawn.Len()), Metadata: m.Metadata(), Regions: m.Regions()}
+	set := images.WithOrigins{Set: drawn, Metadata: m.Metadata(), Regions: m.Regions()}
 	if err := writeImages(p.folder, set, pngEncoders(ctx, d.workers)); err != nil {
 		return nil, false, err
 	}

@@ -4,7 +4,6 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/method/direct"
 	"github.com/dploda/dploda/internal/method/finetune"
@@ -103,14 +102,4 @@ func (r *Plan) Notes() (notes []string) {
 		notes = append(notes, p.Forecast().Notes...)
 	}
 	return slices.DeleteFunc(notes, func(n string) bool { return n == "" })
-}
-
-// PublicImages are the public images that phases may put among the run's.
-func (r *Plan) PublicImages() (sets []dataset.Dataset) {
-	for _, p := range r.Phases {
-		if public := p.About().Public; public != nil {
-			sets = append(sets, public)
-		}
-	}
-	return sets
 }

@@ -2,14 +2,12 @@ package runplan
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/nn/classifier"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/model/diffusion"
 )
@@ -72,15 +70,7 @@ func (r *Plan) BeforeImages() int {
 func (r *Plan) ImageBytes() int {
 	const headers = 2500 // at most, of PNG and tar
 	i := r.Base.Traits.Image
-	return 2*i[0]*i[1]*i[2] + i[1] + headers + r.labelBytes()
-}
-
-// labelBytes is the size of an image's soft label.
-func (r *Plan) labelBytes() int {
-	if !slices.ContainsFunc(r.Phases, func(p phase.Phase) bool { return p.About().SoftLabels }) {
-		return 0
-	}
-	return 4 * len(r.Classes)
+	return 2*i[0]*i[1]*i[2] + i[1] + headers
 }
 
 // Untrained samples with the adapter before any private step, where only time counts.

@@ -168,7 +168,6 @@ func Training(method phase.Method, mechanism, canaries, steps int) (audit.Traini
 			w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: choice.Current(), Threads: 1, Attributes: Attributes(r, data), Annotation: Annotations(r.Regions, data)}
 			err = upTo(m, func(p phase.Phase, m plan.Mechanism) (err error) {
 				t, err = p.Task(m, new(w))
-				w.Earlier = append(w.Earlier, t)
 				return err
 			})
 			return t, err

@@ -44,7 +44,7 @@ func (t benchmarkTask) Do(ctx context.Context, name []byte) ([]byte, error) {
 		return formatSpeed(speed), nil
 	}
 	dev := &watchedDevice{Device: t.dev}
-	step, serial, err := t.step(ctx, string(name), dev)
+	step, err := t.step(ctx, string(name), dev)
 	if err != nil {
 		return nil, err
 	}
@@ -52,11 +52,9 @@ func (t benchmarkTask) Do(ctx context.Context, name []byte) ([]byte, error) {
 		defer step.Close()
 	}
 	speed, _, err := bench.Rate(ctx, step, 1, benchmarkTime)
-	switch {
-	case serial:
-	case dev.used.Load():
+	if dev.used.Load() {
 		speed *= float64(t.dev.Streams(t.threads))
-	default:
+	} else {
 		speed *= float64(t.threads)
 	}
 	return formatSpeed(speed), err
@@ -65,11 +63,10 @@ func (t benchmarkTask) Do(ctx context.Context, name []byte) ([]byte, error) {
 func formatSpeed(speed float64) []byte { return strconv.AppendFloat(nil, speed, 'g', 3, 64) }
 
 // step is the work of the phase with a mechanism of this name.
-func (t benchmarkTask) step(ctx context.Context, name string, dev device.Device) (_ *bench.Step, serial bool, _ error) {
+func (t benchmarkTask) step(ctx context.Context, name string, dev device.Device) (*bench.Step, error) {
 	images := t.publicImages()
 	if name == t.Training().Phase && t.Network != nil {
-		step, err := forecast.FinetuneStep(t.Plan, images, dev, 1, dev.Lanes())
-		return step, false, err
+		return forecast.FinetuneStep(t.Plan, images, dev, 1, dev.Lanes())
 	}
 	earlier := map[string]phase.Work{}
 	for p, m := range t.Releases() {
@@ -83,11 +80,10 @@ func (t benchmarkTask) step(ctx context.Context, name string, dev device.Device)
 			works = works[max(0, slices.IndexFunc(own, func(o plan.Mechanism) bool { return o.Phase == name })):]
 		}
 		if m.Phase == name && len(works) > 0 && earlier[works[0].Name].Step != nil {
-			step, err := earlier[works[0].Name].Step(ctx, t.PublicWorker(images, dev, 1))
-			return step, works[0].Serial, err
+			return earlier[works[0].Name].Step(ctx, t.PublicWorker(images, dev, 1))
 		}
 	}
-	return nil, false, fmt.Errorf("phase %s has no benchmark", name)
+	return nil, fmt.Errorf("phase %s has no benchmark", name)
 }
 
 // publicImages are four micro-batches, since some phases time a quarter of their images.

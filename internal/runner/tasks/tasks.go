@@ -48,10 +48,8 @@ func (f *Factory) Tasks() (map[string]worker.Task, error) {
 		wire.BenchmarkPhase: benchmark,
 	}
 	training, heldOut := f.Split(train.Images, train.Units)
-	var earlier []worker.Task
 	for p, m := range f.Releases() {
 		w := &phase.Worker{Data: train.Images, Latents: f.Latents, Units: training, Device: f.Device, Threads: f.Threads}
-		w.Earlier = earlier
 		switch {
 		case p.About().TestImages:
 			w.Data, w.Units = f.Data.Scored.Images, f.Data.Scored.Units
@@ -73,7 +71,6 @@ func (f *Factory) Tasks() (map[string]worker.Task, error) {
 			return nil, err
 		}
 		tasks[m.Phase] = t
-		earlier = append(earlier, t)
 	}
 	return tasks, nil
 }

@@ -112,17 +112,13 @@ func hours(r *runplan.Plan, rates *Rates, on machines) *Hours {
 	for _, p := range r.Phases {
 		name, own := p.About().Name, p.Forecast()
 		for _, work := range own.Work {
-			parallel := workers
-			if work.Serial {
-				parallel = on.count
-			}
-			phases[name] += float64(work.Images) / float64(parallel) / perHour(rates.work[work.Name])
+			phases[name] += float64(work.Images) / float64(workers) / perHour(rates.work[work.Name])
 			if work.PerSample > 0 {
 				judging = max(judging, 1/float64(on.threads)/perHour(rates.work[work.Name]))
 			}
-			h.steering += float64(work.PerSample*r.Spec.Sample.Images) / float64(parallel) / perHour(rates.work[work.Name])
+			h.steering += float64(work.PerSample*r.Spec.Sample.Images) / float64(workers) / perHour(rates.work[work.Name])
 		}
-		if drawn -= own.NotDrawn; own.Work != nil {
+		if own.Work != nil {
 			h.Total, h.phases = h.Total+phases[name], h.phases+name+" "+FormatHours(phases[name])+", "
 		}
 	}

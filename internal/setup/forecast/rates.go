@@ -165,9 +165,7 @@ func (r benchmark) workRate(ctx context.Context, w phase.Work, atLeast time.Dura
 	if err != nil {
 		return rate{}, err
 	}
-	got, err := rateOf(ctx, step, 1, atLeast)
-	got.perSecond /= float64(max(1, w.Repeat))
-	return got, err
+	return rateOf(ctx, step, 1, atLeast)
 }
 
 // measuredSteps is how many steps of a sampler are measured at most; their time is

@@ -81,7 +81,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower mixture.share", File: File,
 		Releases: File + " holds, for each component of a class, its noised share of the class and the noised mean and covariance of the private images' poses, straightness, low frequencies, texture and edge amplitudes and palettes; drawn images start from these",
 		Ablations: []phase.Ablation{
-			{Images: n, Hard: true, Row: section.Ablation{
+			{Images: n, Row: section.Ablation{
 				TrainedOn: fmt.Sprintf("%d of them", n), Meaning: "As many as in the rows below: from the mixture, drawn by the adapted network."}},
 			{Title: "from the mixture, without adapters", Files: []string{File}, Untrained: true, Images: n, Row: section.Ablation{
 				TrainedOn: fmt.Sprintf("%d images, the mixture and the frozen base", n), Meaning: "Without a gradient step: what fine-tuning adds stands against it."}},
