@@ -21,7 +21,7 @@ StrPath = str | os.PathLike[str]
 PRIVATE_MARK = "for the owner's eyes only: "
 WITHHELD = "dploda: the whole message may name private files or counts; pass show_private=True to see it, or read the exception's .details\n"
 # Errors in the command line, which are reported before any image is read, and those about the public encoder.
-USAGE_ERROR = re.compile(r"dploda: (unknown flag|invalid argument|--[\w-]+ must |--encoder[: ]|--hours \S+ (asks|is too short) for the |.* exists already; choose another)")
+USAGE_ERROR = re.compile(r"dploda: (unknown flag|invalid argument|--[\w-]+ must |--encoder[: ]|--hours \S+ is too short for the|these images need the pre-trained encoder|.* exists already; choose another)")
 # Those of `dploda sites host` and `join` that are made of flags and proposals alone.
 SITES_ERROR = re.compile(r"dploda: (the host|the invitation |this is no whole invitation|give the host's|another site's|this site derives|the joint settings"
                          r"|the environment's|--(map|set) |[\w., -]+ could not take the offer)")
