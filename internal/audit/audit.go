@@ -127,7 +127,10 @@ func (o Options) noise(ctx context.Context) ([]Row, error) {
 	if o.Quick {
 		t.dim, t.steps = 50_000, 2
 	}
-	return runAll(ctx, []test{t, sharesTest{dim: t.dim, steps: t.steps, alarm: noiseAlarm}})
+	shares := sharesTest{dim: t.dim, steps: t.steps, alarm: noiseAlarm / 2}
+	smaller := shares
+	smaller.gone = 1
+	return runAll(ctx, []test{t, shares, smaller})
 }
 
 // worldsTests are part B's tests. Their numbers of trials make a bound of less

@@ -29,6 +29,7 @@ const (
 type jointTrial struct {
 	sites [jointSites]trial
 	plant sitePlant // may be nil
+	gone  int       // further sites of the roster, which these have left out
 }
 
 // A sitePlant is where tests plant bugs in a site.
@@ -49,7 +50,7 @@ func (s stripped) sum() []int32 {
 
 // perform returns the attacker's view of each step. Each site must have been charged for each.
 func (j jointTrial) perform(ctx context.Context) ([]stripped, error) {
-	roster, secrets, members, err := newMembers()
+	roster, secrets, members, err := newMembers(jointSites + j.gone)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +71,8 @@ func (j jointTrial) perform(ctx context.Context) ([]stripped, error) {
 		conn := &transport.Conn{Address: b.URL, Tick: jointTick, Options: []nats.Option{}} // not the login of the owner's relay
 		t.roster = &ledger.Roster{Sites: roster.Names, Self: i}
 		t.joint = &sites.Joint{
-			Secret: func() ([32]byte, error) { return secrets[i], nil },
+			Without: (1<<j.gone - 1) << jointSites,
+			Secret:  func() ([32]byte, error) { return secrets[i], nil },
 			Connect: func([32]byte) (sites.Adder, error) {
 				link := &sites.Link{Member: members[i], Transport: conn}
 				if j.plant != nil {
@@ -96,7 +98,9 @@ func (j jointTrial) perform(ctx context.Context) ([]stripped, error) {
 	return strip(relay.seen, members[colluder], j.sites[colluder].mechanism.Steps)
 }
 
-func newMembers() (roster sites.Roster, secrets [jointSites][32]byte, members [jointSites]*sites.Member, err error) {
+func newMembers(n int) (roster sites.Roster, secrets [][32]byte, members []*sites.Member, err error) {
+	secrets = make([][32]byte, n)
+	members = make([]*sites.Member, n)
 	var group [32]byte
 	rand.Read(group[:])
 	rand.Read(roster.Run[:])

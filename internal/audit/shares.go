@@ -15,6 +15,7 @@ import (
 type sharesTest struct {
 	dim, steps int
 	alarm      float64 // of the whole test
+	gone       int     // further trusted sites, which were left out
 	plant      sitePlant
 }
 
@@ -24,12 +25,12 @@ const seenByColluders = "seen by the relay and a third site"
 func (t sharesTest) run(ctx context.Context) ([]Row, error) {
 	m, err := noiseTest{dim: t.dim, steps: t.steps}.mechanism()
 	if err == nil {
-		m, err = m.Shared(jointSites, jointTrusted)
+		m, err = m.Shared(jointSites+t.gone, jointTrusted+t.gone)
 	}
 	if err != nil {
 		return nil, err
 	}
-	joint := jointTrial{plant: t.plant}
+	joint := jointTrial{plant: t.plant, gone: t.gone}
 	for i := range joint.sites {
 		joint.sites[i] = trial{
 			mechanism: m, examples: noiseExamples / jointSites, workers: 1, kind: kind, budget: budget(100, 1e-5, false),
@@ -68,15 +69,19 @@ func (t sharesTest) judge(m plan.Mechanism, views []stripped) []Row {
 	lo, hi := varianceBounds(t.dim, 3/sigma, alarm)
 	least, most := slices.Min(variances), slices.Max(variances)
 	limit := distanceBound(len(views[0][0]), alarm)
+	seen := seenByColluders
+	if t.gone > 0 {
+		seen = "in a smaller roster"
+	}
 	uniform := func(what string, distances []float64) Row {
 		worst := slices.Max(distances)
 		return Row{
-			Part: "A", Name: "distance from uniform, " + what + ", " + seenByColluders,
+			Part: "A", Name: "distance from uniform, " + what + ", " + seen,
 			Found: fmt.Sprintf("at most %.4f", worst), Accept: fmt.Sprintf("at most %.4f", limit), Pass: worst <= limit,
 		}
 	}
 	return []Row{{
-		Part: "A", Name: "noise variance over σ², two sites' sum, " + seenByColluders,
+		Part: "A", Name: "noise variance over σ², two sites' sum, " + seen,
 		Found: fmt.Sprintf("%.4f to %.4f", least, most), Accept: fmt.Sprintf("%.4f to %.4f", lo, hi), Pass: least >= lo && most <= hi,
 	}, uniform("either site's vector", single), uniform("its change between steps", differences)}
 }

@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -36,6 +37,30 @@ func withoutNoise(exact []int32) sitePlant {
 			return link
 		}
 		return faulty{link, func(r sites.Round, _ []int32) []int32 { return link.Mask(r, exact) }}
+	}
+}
+
+// withSharesOfFour has all sites draw the noise of three trusted sites, though only two remain.
+func withSharesOfFour(exact []int32) sitePlant {
+	return func(_ int, link *sites.Link) sites.Adder {
+		return faulty{link, func(r sites.Round, share []int32) []int32 {
+			less := make([]int32, len(share))
+			for i, v := range share {
+				less[i] = exact[i] + int32(float64(v-exact[i])*math.Sqrt(2.0/3))
+			}
+			return link.Mask(r, less)
+		}}
+	}
+}
+
+func TestASmallerRosterMustDrawLargerShares(t *testing.T) {
+	t.Parallel()
+	const dim = 20_000
+	for pass, plant := range map[bool]sitePlant{true: nil, false: withSharesOfFour(sums{Dim: dim}.exact(noiseExamples / jointSites))} {
+		rows, err := sharesTest{dim: dim, steps: 2, alarm: testAlarm, gone: 1, plant: plant}.run(t.Context())
+		if err != nil || rows[0].Pass != pass || !rows[1].Pass || !rows[2].Pass {
+			t.Errorf("%+v, %v", rows, err)
+		}
 	}
 }
 

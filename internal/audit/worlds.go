@@ -110,7 +110,9 @@ func (t worldsTest) observe(ctx context.Context, m plan.Mechanism, present []boo
 	views := make([][][]int32, t.views())
 	if t.joint {
 		empty := site(make([]bool, t.dim), 1, 1)
-		steps, err := jointTrial{[...]trial{colluder: empty, site(present, t.dim, 1), empty}, t.plantAtSite}.perform(ctx)
+		steps, err := jointTrial{
+			sites: [...]trial{colluder: empty, site(present, t.dim, 1), empty}, plant: t.plantAtSite,
+		}.perform(ctx)
 		for _, s := range steps {
 			views[0], views[1] = append(views[0], s.sum()), append(views[1], s[0])
 		}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -31,6 +32,7 @@ const (
 	identitySection   = "identity.json"
 	earlierPrefix     = "earlier/"
 	tagsPrefix        = "tags/"
+	jointPrefix       = "joint/"
 )
 
 // Bundle is one checkpoint with what new machines need to go on from it. It holds
@@ -44,6 +46,14 @@ type Bundle struct {
 	SiteKey    []byte                      // of the image tags; nil if the ledger knows no version
 	Tags       map[ledger.VersionID][]byte // files
 	Identity   []byte                      // private/identity.json of the run folder, nil if it was not given
+	Joint      map[string][]byte           // by their endings, those of jointFiles that the state folder had
+}
+
+// jointFiles are the endings of the files with which a site of a joint run withdraws.
+var jointFiles = []string{"withdrawal", "login"}
+
+func jointPath(state, run, ending string) string {
+	return filepath.Join(state, "sites", run+"."+ending)
 }
 
 // About is what the exporting site knew beside the checkpoint.
@@ -88,6 +98,9 @@ func (b *Bundle) Encode() ([]byte, error) {
 	}
 	if b.Identity != nil {
 		sections = append(sections, checkpoint.Section{Name: identitySection, Data: b.Identity})
+	}
+	for _, ending := range slices.Sorted(maps.Keys(b.Joint)) {
+		sections = append(sections, checkpoint.Section{Name: jointPrefix + ending, Data: b.Joint[ending]})
 	}
 	encoded, err := checkpoint.Encode(sections)
 	if err != nil {
@@ -139,7 +152,10 @@ func decodeBody(body []byte) (*Bundle, error) {
 func (b *Bundle) take(s checkpoint.Section) (err error) {
 	phase, earlier := strings.CutPrefix(s.Name, earlierPrefix)
 	version, tagged := strings.CutPrefix(s.Name, tagsPrefix)
+	ending, joint := strings.CutPrefix(s.Name, jointPrefix)
 	switch {
+	case joint && slices.Contains(jointFiles, ending):
+		b.keepJoint(ending, s.Data)
 	case s.Name == aboutSection:
 		err = jsonfile.DecodeStrict(s.Data, &b.About)
 	case s.Name == checkpointSection:
@@ -160,6 +176,13 @@ func (b *Bundle) take(s checkpoint.Section) (err error) {
 		err = fmt.Errorf("an exported checkpoint has the unknown part %q", s.Name)
 	}
 	return err
+}
+
+func (b *Bundle) keepJoint(ending string, content []byte) {
+	if b.Joint == nil {
+		b.Joint = map[string][]byte{}
+	}
+	b.Joint[ending] = content
 }
 
 func decodeCheckpoint(data []byte) (coordinator.Checkpoint, error) {

@@ -47,6 +47,15 @@ func (l *Listing) Export(run string, identity []byte) (b *Bundle, notes []string
 		b.Earlier[p.Mechanism.Phase] = c
 	}
 	b.About = l.about(b)
+	for _, ending := range jointFiles {
+		content, err := readSmall(jointPath(l.State, newest.Run, ending))
+		if err != nil {
+			return nil, nil, err
+		}
+		if content != nil {
+			b.keepJoint(ending, content)
+		}
+	}
 	if known := versions(b.View); len(known) > 0 {
 		if b.SiteKey, err = readSmall(filepath.Join(l.State, "site.key")); err != nil {
 			return nil, nil, err

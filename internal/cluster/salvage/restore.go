@@ -68,6 +68,12 @@ func (b *Bundle) fill(dir string, counts []phaseCount, reason string) ([]Counted
 	if err := b.tags(dir); err != nil {
 		return nil, err
 	}
+	for ending, content := range b.Joint {
+		path := jointPath(dir, b.Run().Admit.Run.String(), ending)
+		if err := errors.Join(disk.MakePrivate(filepath.Dir(path)), os.WriteFile(path, content, 0o600)); err != nil {
+			return nil, err
+		}
+	}
 	if err := coordinator.NewSecret(dir, b.Run().Admit.Run); err != nil {
 		return nil, err
 	}
