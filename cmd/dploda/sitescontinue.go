@@ -14,7 +14,6 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 func newSitesContinue() *cobra.Command {
@@ -44,10 +43,7 @@ holds as it was agreed. The step that was under way is done again, at the cost o
 					return err
 				}
 			}
-			next := "run " + terminal.Quote(args[0]) + stateFlag(cmd)
-			if len(f.addresses) > 0 && f.state == "" {
-				next = "submit " + terminal.Quote(args[0]) + " --wait"
-			}
+			next := f.startCommand(cmd, args[0])
 			text := fmt.Sprintf("%s\nStop the run if it still waits, and start it again:\n\n  dploda %s\n", roster.text(), next)
 			return f.show(cmd, roster, text)
 		},
@@ -56,6 +52,14 @@ holds as it was agreed. The step that was under way is done again, at the cost o
 	cmd.Flags().BoolVar(&alone, "alone", false, "leave all other sites out")
 	f.registerBoth(cmd)
 	return cmd
+}
+
+// startCommand returns the arguments that start a config's run at this site.
+func (f *siteFlags) startCommand(cmd *cobra.Command, path string) string {
+	if len(f.addresses) > 0 && f.state == "" {
+		return "submit " + terminal.Quote(path) + " --wait"
+	}
+	return "run " + terminal.Quote(path) + stateFlag(cmd)
 }
 
 // remainingRoster is a joint run's roster without some of its sites.
@@ -128,9 +132,5 @@ func writeWithout(path string, names []string) error {
 	if spec, err := config.ParseRun(path, text, nil); err != nil || !slices.Equal(spec.Sites.Without, names) {
 		return fmt.Errorf("%s has a form in which the roster cannot be written: set sites.without to %s yourself", path, list)
 	}
-	info, err := os.Stat(path)
-	if err != nil {
-		return err
-	}
-	return disk.Replace(path, text, info.Mode().Perm())
+	return replaceConfig(path, text)
 }

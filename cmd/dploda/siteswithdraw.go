@@ -28,64 +28,82 @@ func newSitesWithdraw() *cobra.Command {
 		Long: `withdraw closes this site's run, which must be stopped, destroys its keys, and gives the relay
 its signed word that no more sums will come. What the run has not spent is the data domain's again.
 
-The other sites keep what was released until then, which cannot be taken back. Their runs end
-their private steps, and go on to sample if that is enough for a model. A relay that restarts
-forgets the word: the same command sends it again.`,
+The other sites keep what was released until then, which cannot be taken back. Their runs stop, and
+can go on without this site. This site gets the model so far by starting its run again. A relay that
+restarts forgets the word: the same command sends it again.`,
 		Args: oneArg("the config of the joint run"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			spec, err := loadJoint(args[0])
 			if err != nil {
 				return err
 			}
-			state, err := statedir.Dir(f.state)
+			told, err := f.withdraw(cmd, spec.Sites)
 			if err != nil {
 				return err
 			}
-			store := keystore.Store{State: state, Sites: spec.Sites}
-			withdrawal, err := store.Withdrawal()
-			if err != nil {
-				return err
+			others := "and the relay tells the others"
+			if !told {
+				others = "but this state folder has no signed word of that: tell the others yourself, who go on with " +
+					"'dploda sites continue'"
 			}
-			if err := f.closeJoint(cmd, spec.Sites); err != nil {
-				return err
-			}
-			if err := store.Destroy(); err != nil {
-				return err
-			}
-			conn := &transport.Conn{Address: spec.Sites.Relay, Login: store.Login()}
-			defer conn.Close()
-			ctx, cancel := context.WithTimeout(cmd.Context(), withdrawTimeout)
-			defer cancel()
-			if err := withdrawal.Send(ctx, conn); err != nil {
-				return fmt.Errorf("this site has left the run, but the others do not know yet, and wait for it: give this command again once the relay can be reached (%w)", err)
-			}
-			return f.show(cmd, map[string]string{"withdrawn": spec.Sites.Run},
-				fmt.Sprintf("site %s has withdrawn from run %s, and the relay tells the others; 'dploda ledger show' says what was spent\n", spec.Sites.Self, spec.Sites.Run))
+			text := fmt.Sprintf("site %s has withdrawn from run %s, %s.\n'dploda ledger show' says what was spent, and "+
+				"'dploda %s' gives the model of what was released\n",
+				spec.Sites.Self, spec.Sites.Run, others, f.startCommand(cmd, args[0]))
+			return f.show(cmd, map[string]any{"withdrawn": spec.Sites.Run, "others_told": told}, text)
 		},
 	}
 	f.registerBoth(cmd)
 	return cmd
 }
 
-// closeJoint closes the run if the ledger knows it as open.
-func (f *siteFlags) closeJoint(cmd *cobra.Command, s *config.Sites) error {
+// withdraw ends the site's part, and reports whether it could give the relay its signed word of that.
+func (f *siteFlags) withdraw(cmd *cobra.Command, s *config.Sites) (told bool, _ error) {
+	state, err := statedir.Dir(f.state)
+	if err != nil {
+		return false, err
+	}
+	store := keystore.Store{State: state, Sites: s}
+	withdrawal, unsigned := store.Withdrawal()
+	admitted, err := f.closeJoint(cmd, s)
+	switch {
+	case err != nil:
+		return false, err
+	case unsigned != nil && !admitted:
+		return false, unsigned
+	}
+	if err := store.Destroy(); err != nil || unsigned != nil {
+		return false, err
+	}
+	conn := &transport.Conn{Address: s.Relay, Login: store.Login()}
+	defer conn.Close()
+	ctx, cancel := context.WithTimeout(cmd.Context(), withdrawTimeout)
+	defer cancel()
+	if err := withdrawal.Send(ctx, conn); err != nil {
+		return false, fmt.Errorf("this site has left the run, but the others do not know yet, and wait for it: "+
+			"give this command again once the relay can be reached (%w)", err)
+	}
+	return true, nil
+}
+
+// closeJoint closes the run if it is open, and reports whether the ledger knows it.
+func (f *siteFlags) closeJoint(cmd *cobra.Command, s *config.Sites) (admitted bool, _ error) {
 	events, _, err := f.readLedger(cmd)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("stop the run before you withdraw: %w", err)
+		return false, fmt.Errorf("stop the run before you withdraw: %w", err)
 	}
 	known, err := ledger.Replay(events)
 	if err != nil {
-		return err
+		return false, err
 	}
 	switch run, admitted := known.Run(s.ID()); {
 	case !admitted || run.Closed:
-		return nil
+		return admitted, nil
 	case run.Complete():
-		return errors.New("all private steps of this run are over, and what they released cannot be taken back")
+		return true, errors.New("all private steps of this run are over, and what they released cannot be taken back")
 	}
 	there, err := f.onCluster(cmd, func(c *api.Client) error { return c.CloseRun(cmd.Context(), s.Run) })
 	if !there {
 		err = statedir.CloseRun(f.state, s.Run)
 	}
-	return err
+	return true, err
 }

@@ -164,6 +164,27 @@ func TestABundleIsWhole(t *testing.T) {
 	}
 }
 
+func TestARestoredSiteCanStillWithdraw(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	path := jointPath(c.state, c.run.String(), "withdrawal")
+	if err := errors.Join(os.Mkdir(filepath.Dir(path), 0o700), os.WriteFile(path, []byte("signed"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	raw, err := c.export().Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	restored := filepath.Join(t.TempDir(), "new")
+	b, err := Decode(raw)
+	if err == nil {
+		_, err = Restore(b, restored, Lost{Newest: true}, "lost")
+	}
+	if kept, _ := os.ReadFile(jointPath(restored, c.run.String(), "withdrawal")); err != nil || string(kept) != "signed" {
+		t.Errorf("the withdrawal is %q, after %v", kept, err)
+	}
+}
+
 // A damaged checkpoint of a pre-training is listed as one. (TestSitePretrains in
 // cmd/dploda lists whole ones.)
 func TestDamagedCheckpointsOfAPretraining(t *testing.T) {

@@ -96,7 +96,9 @@ func (s Store) Destroy() error {
 func (s Store) Withdrawal() (w sites.Withdrawal, _ error) {
 	b, err := os.ReadFile(s.path(".withdrawal"))
 	if errors.Is(err, fs.ErrNotExist) {
-		return w, fmt.Errorf("there is no %s: withdraw on the machine, and with the --state, of 'dploda sites host' or 'join'", s.path(".withdrawal"))
+		return w, fmt.Errorf("there is no %s: withdraw on the machine, and with the --state, "+
+			"of 'dploda sites host' or 'join'. "+
+			"If that folder is lost, the other sites go on without this one by 'dploda sites continue'", s.path(".withdrawal"))
 	}
 	if err == nil {
 		err = json.Unmarshal(b, &w)
