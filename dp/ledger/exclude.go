@@ -63,8 +63,9 @@ func (r *run) exclude(e Exclude) error {
 		return errors.New("a roster can only become smaller")
 	}
 	for _, m := range r.admit.Phases[r.current():] {
-		if err := m.Without(e.Without.Len()).Validate(); err != nil {
-			return fmt.Errorf("the noise of the remaining sites together is too large, though one can go on alone: %w", err)
+		if !m.FitsWithout(e.Without.Len()) {
+			return fmt.Errorf("the noise of the remaining sites together would overflow the sums of phase %q: "+
+				"leave out more sites, or go on alone", m.Phase)
 		}
 	}
 	r.without = e.Without

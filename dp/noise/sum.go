@@ -27,7 +27,7 @@ type exactSum struct {
 // examples in the Plan's sample, m.Dim coordinates in grid units, the count
 // stripped. The caller must not touch values again.
 func NewExactSum(m plan.Mechanism, id ledger.PlanID, values []int32) (ExactSum, error) {
-	if err := m.Validate(); err != nil {
+	if err := m.Without(m.Sites).Validate(); err != nil { // the ledger checks the room for all sites' noise
 		return ExactSum{}, err
 	}
 	if len(values) != m.Dim {

@@ -90,6 +90,10 @@ func (m Mechanism) Without(sites int) Mechanism {
 	return m
 }
 
+// FitsWithout reports whether a word still holds 7σ of the total's noise once so many sites are left out. That is so
+// whenever at most one site is not trusted, since the noise then grows by at most √2 < NoiseTail/7.
+func (m Mechanism) FitsWithout(sites int) bool { return 7*m.Without(sites).totalSigma() <= maxWord }
+
 // Rescale multiplies a total that was released without so many sites by σ_total/σ'_total, in place. Its noise is then
 // that of Total, which the learners count on: they see a run with fewer units than its nominal size.
 func (m Mechanism) Rescale(total []int32, sites int) {

@@ -25,6 +25,9 @@ func TestSharesMakeUpTheNoiseAndFitTheWord(t *testing.T) {
 		}
 		for _, m := range []Mechanism{shared, shared.WithHeadroom()} {
 			s, h, total := m.ShareSigma(), int64(trusted), m.Total()
+			if trusted >= sites-1 && !m.FitsWithout(max(0, sites-2)) {
+				t.Fatalf("two sites of %+v cannot go on", m)
+			}
 			if h*s*s < m.SigmaInt*m.SigmaInt || h*(s-1)*(s-1) >= m.SigmaInt*m.SigmaInt || m.NoiseMultiplier() < alone.NoiseMultiplier() {
 				t.Fatalf("%d shares of %d are not the least that make up %+v", h, s, m)
 			}
