@@ -156,7 +156,7 @@ func TestTwoMachinesAndAClusterTrainOneModel(t *testing.T) {
 			t.Errorf("the statement of %s does not name it and the code:\n%s", h.name, text)
 		}
 	}
-	start(t, north.with("run", north.path("run.yaml"), "--out", north.path("again"))...).endsWith(1, "dploda: ")
+	start(t, north.with("run", north.path("run.yaml"), "--out", north.path("again"))...).endsWith(0, "privacy spent")
 	if exists(keys[0]) {
 		t.Error("the operator's machine has kept the cluster's key")
 	}

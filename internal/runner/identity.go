@@ -25,6 +25,9 @@ import (
 func identify(s *session, source rundata.Source, data *rundata.Data) (*rundir.Identity, error) {
 	id := new(rundir.Identity)
 	err := s.folder.ReadJSON(rundir.IdentityFile, id)
+	if errors.Is(err, fs.ErrNotExist) && s.Spec.Sites != nil {
+		err = recallIdentity(s, id)
+	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		id, err = s.exec.newIdentity(s, data)

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/sites"
 	"github.com/dploda/dploda/internal/sites/keystore"
 	"github.com/dploda/dploda/internal/sites/transport"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 
@@ -30,6 +32,32 @@ func approvedRoster(resolved *runplan.Plan) (*ledger.Roster, error) {
 			"the base, the encoder or the version of dploda has changed since; bring that back",
 			approved, privacy.Code(roster.Agreement))
 	}
+}
+
+// backUpIdentity copies a joint run's identity into the state folder.
+func backUpIdentity(p *prepared, state string) error {
+	content, err := json.Marshal(p.identity)
+	if err != nil {
+		return err
+	}
+	return keystore.Store{State: state, Sites: p.Spec.Sites}.KeepIdentity(content)
+}
+
+// recallIdentity gives a new run folder the identity of the joint run that the state folder has begun. It returns
+// an fs.ErrNotExist if there is none.
+func recallIdentity(s *session, id *rundir.Identity) error {
+	state, err := s.exec.stateDir()
+	if err != nil {
+		return err
+	}
+	content, err := keystore.Store{State: state, Sites: s.Spec.Sites}.Identity()
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(content, id); err != nil {
+		return fmt.Errorf("the copy of the run's identity in %s is damaged: %w", state, err)
+	}
+	return storeIdentity(s.folder, id)
 }
 
 // joinSites returns the way to the other sites of a joint run, or nil, and a function that hangs up.

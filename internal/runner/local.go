@@ -212,6 +212,9 @@ func (l *local) openLedger(ctx context.Context, p *prepared, o coordinator.Optio
 	if err = checkRollback(p.folder, run, o.StateDir); err == nil {
 		err = statedir.KeepPlace(o.StateDir)
 	}
+	if err == nil && l.spec.Sites != nil {
+		err = backUpIdentity(p, o.StateDir)
+	}
 	if err != nil {
 		c.Close()
 		return nil, err

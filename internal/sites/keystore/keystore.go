@@ -1,5 +1,5 @@
 // Package keystore keeps a site's part of a joint run in its state folder, from the proposal on:
-// the run secret until a ledger has it, and the signed withdrawal.
+// the run secret until a ledger has it, the signed withdrawal, and a copy of the run's identity.
 package keystore
 
 import (
