@@ -61,7 +61,7 @@ func execute(ctx context.Context, args []string) int {
 	if err == nil {
 		return exitOK
 	}
-	fmt.Fprintln(os.Stderr, "dploda:", attributeFlags(called, logs.Redact(inputs.ForOwner(err))))
+	fmt.Fprintln(os.Stderr, "dploda:", nameConfig(called, attributeFlags(called, logs.Redact(inputs.ForOwner(err)))))
 	if errors.Is(err, terminal.ErrUsage) {
 		return exitUsage
 	}

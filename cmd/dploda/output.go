@@ -35,7 +35,7 @@ func (o output) note(cmd *cobra.Command, text string) {
 func (o output) show(cmd *cobra.Command, v any, text string) error {
 	out := cmd.OutOrStdout()
 	if !o.json {
-		_, err := io.WriteString(out, text)
+		_, err := io.WriteString(out, nameConfig(cmd, text))
 		return err
 	}
 	enc := json.NewEncoder(out)

@@ -38,6 +38,9 @@ func newObserver(asJSON bool) (watch.Observer, func()) {
 // reading shows at a terminal, and nowhere else, which share of the images' files has been read:
 // counts and times tell of private images. The observer is newObserver's.
 func reading(observer watch.Observer) func(done, of int) {
+	if h, ok := observer.(hinting); ok {
+		observer = h.Observer
+	}
 	b, ok := observer.(*bars)
 	if !ok {
 		return nil

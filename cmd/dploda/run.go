@@ -93,7 +93,7 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts runner.Run
 		}
 	}
 	observer, end := newObserver(f.json)
-	watched := newRunPage(observer, f.page, f.out, page.TrackRun(spec, f.out, opts.TestSeed != nil))
+	watched := newRunPage(hinting{observer, cmd}, f.page, f.out, page.TrackRun(spec, f.out, opts.TestSeed != nil))
 	notes := newOwnerNotes(cmd, f.json, observer, spec.Data, f.out)
 	watched.tell(&opts, notes)
 	busy := gpuShare()

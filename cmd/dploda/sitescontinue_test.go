@@ -24,7 +24,7 @@ func TestSitesFinishARunThatOthersLeave(t *testing.T) {
 	running[2].until(func() bool { return east.steps() >= 2 })
 	running[2].strike(syscall.SIGKILL)
 	for i, h := range all[:2] {
-		running[i].says("waiting for site east.*'dploda sites continue CONFIG --without east'")
+		running[i].says("waiting for site east.*'dploda sites continue .*run.yaml --without east'")
 		running[i].strike(syscall.SIGTERM)
 		running[i].wait()
 		start(t, h.with("sites", "continue", h.path("run.yaml"), "--without", "east")...).endsWith(0, "north, south go on")
@@ -49,7 +49,7 @@ func TestSitesFinishARunThatOthersLeave(t *testing.T) {
 		}
 	}
 	start(t, east.with("checkpoint", "restore", file, "--out", east.path("run"), "--lost-charges", "4")...).endsWith(0, "")
-	start(t, east.runs()...).endsWith(1, "dploda sites continue CONFIG --alone")
+	start(t, east.runs()...).endsWith(1, "dploda sites continue .*run.yaml --alone")
 	start(t, east.with("sites", "continue", east.path("run.yaml"), "--alone")...).endsWith(0, "east goes on alone")
 
 	for _, h := range all {

@@ -147,6 +147,7 @@ func (f *joinFlags) follow(t lobby.Terms) error {
 	f.Epsilon = t.Epsilon
 	f.Method = t.Method
 	f.Resize = t.Box
+	f.Guest = true
 	return nil
 }
 

@@ -39,7 +39,7 @@ Every site gives the same command. They then have the same new code, which they 
 }
 
 // sitesSection matches that section of a config, with its indented lines.
-var sitesSection = regexp.MustCompile(`(?m)^sites:.*\n(?:[ \t#].*\n|\r?\n)*(?:[ \t].*\n?)`)
+var sitesSection = regexp.MustCompile(`(?m)^sites:.*\n(?:(?:[ \t#].*\n|\r?\n)*[ \t].*\n?)?`)
 
 func (f *siteFlags) rename(cmd *cobra.Command, path string, mappings []string) error {
 	spec, err := loadJoint(path)

@@ -72,7 +72,7 @@ does. Ending it stops nothing.`,
 // where that was asked for.
 func (f *resultFlags) await(ctx context.Context, cmd *cobra.Command, c *api.Client, j api.Job) error {
 	observer, end := newObserver(f.json)
-	j, err := follow(ctx, c, j, observer)
+	j, err := follow(ctx, c, j, hinting{observer, cmd})
 	end()
 	if err != nil {
 		return err

@@ -70,7 +70,7 @@ func TestFeaturesThatDoNotFitAreRefused(t *testing.T) {
 	must(t, os.WriteFile(damaged, []byte("\x02\x00\x00\x00\x00\x00\x00\x00{}"), 0o600))
 	for source, want := range map[string]string{
 		"nothing":         "evaluate.features: open nothing: no such file or directory",
-		other:             "evaluate.features: " + other + ": the features are of images of 1x8x8 and cannot take 1x28x28; make a file for these images with 'dploda features CONFIG --out FILE'",
+		other:             "evaluate.features: " + other + ": the features are of images of 1x8x8 and cannot take 1x28x28; make a file for these images with 'dploda features PRETRAINING.yaml --out FILE'",
 		damaged:           "it is not a file of dploda features: its metadata do not say so",
 		"builtin:nobody":  "evaluate.features: no features are shipped with builtin:nobody; give a file by 'dploda features'",
 		"builtin:../../x": "no features are shipped with",

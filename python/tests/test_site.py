@@ -50,7 +50,7 @@ class TestSite(Case):
         stderr = subprocess.Popen([PROGRAM, "relay", "--listen", "127.0.0.1:0"], stderr=subprocess.PIPE, text=True).stderr
         assert stderr is not None
         self.addCleanup(stderr.close)
-        return str(stderr.readline().split()[-1])
+        return str(stderr.readline().split()[-1]).replace("//", "//sesame@")
 
     def propose(self, **guest: Any) -> dploda.Agreement:
         invited: Future[str] = Future()
@@ -70,6 +70,9 @@ class TestSite(Case):
         agreement = self.propose()
         self.assertEqual((agreement.sites, agreement.class_names, agreement.approved), (("north", "south"), ("cyst", "tumour", "clear"), False))
         self.assertIn(agreement.code, str(agreement))
+        codes = {self.site(site).rename({"class": {"clear": "benign"}}).code for site in CLASSES}
+        self.assertEqual(len(codes | {agreement.code}), 2)
+        agreement = self.site("south").agreement()
         with self.assertRaisesRegex(dploda.Error, "not the code"):
             self.site("south").approve("AAAA")
         with self.assertRaisesRegex(dploda.Error, "has not approved"):
@@ -88,10 +91,11 @@ class TestSite(Case):
 
         (images, labels), (theirs, _) = south.sample(3), north.sample(3)
         np.testing.assert_array_equal(images, theirs)
-        self.assertEqual((sorted(labels), south.class_names), (["clear", "cyst", "tumour"], CLASSES["south"]))
+        self.assertEqual((sorted(labels), south.class_names), (["benign", "cyst", "tumour"], CLASSES["south"]))
         south.share.verify()
         statement = south.share.statement()
         self.assertEqual((statement["sites"]["agreement_code"], statement["sites"]["self"], south.budget().runs), (agreement.code, "south", 1))
+        self.assertNotIn("sesame", self.stderr.getvalue())
         for secret in self.invitation, "secret-":
             self.assertNotIn(secret, self.stderr.getvalue() + repr([process.args for process in self.started]))
 

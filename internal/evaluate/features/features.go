@@ -104,7 +104,7 @@ func Load(source string, base *pretrained.Base) (*Network, error) {
 		err = f.Fits(device.Shape{C: i[0], H: i[1], W: i[2]})
 	}
 	if err != nil {
-		return nil, fmt.Errorf("evaluate.features: %s: %w; make a file for these images with 'dploda features CONFIG --out FILE'", source, err)
+		return nil, fmt.Errorf("evaluate.features: %s: %w; make a file for these images with 'dploda features PRETRAINING.yaml --out FILE'", source, err)
 	}
 	sum := sha256.Sum256(content)
 	return &Network{"a CNN trained on " + f.PublicData, hex.EncodeToString(sum[:]), f.Dimensions(), f.Gaussian}, nil

@@ -24,7 +24,8 @@ WITHHELD = "dploda: the whole message may name private files or counts; pass sho
 USAGE_ERROR = re.compile(r"dploda: (unknown flag|invalid argument|--[\w-]+ must |--encoder[: ]|--hours \S+ is too short for the|these images need the pre-trained encoder|.* exists already; choose another)")
 # Those of `dploda sites host` and `join` that are made of flags and proposals alone.
 SITES_ERROR = re.compile(r"dploda: (the host|the invitation |this is no whole invitation|give the host's|another site's|this site derives|the joint settings"
-                         r"|the environment's|--(map|set) |[\w., -]+ could not take the offer)")
+                         r"|the environment's|--(map:|set) |[\w., -]+ could not write its config|the relay |another process proposes"
+                         r"|this site's images (are in colour|look like CT|are brought))")
 # A run's refusal whose cause is only in the owner's notes.
 SAVED_CAUSE = re.compile(r"cannot be used as they are\nThe details, for the owner of the images, are in (.+)")
 

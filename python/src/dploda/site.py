@@ -1,6 +1,7 @@
 """One site of a joint run, on top of the commands `dploda sites`."""
 
 import json
+import re
 import sys
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import closing
@@ -21,6 +22,13 @@ from dploda.synthesizer import Synthesizer
 # The config's sections in which sites may differ, and the keys that reach the program as flags. The host sets all others.
 OWN_SECTIONS = ("data", "score", "evaluate", "workers", "checkpoint_every")
 OWN_KEYS = ("privacy.domain", "base", "guide.encoder")
+USUAL_DELTA = 1e-5  # the most that a guest approves without stating its own
+
+
+def mappings(names: Mapping[Any, Any], column: str = "") -> list[str]:
+    """Writes renamings as the program takes them: [COLUMN:]OWN=JOINT."""
+    return [text for own, joint in names.items()
+            for text in (mappings(joint, f"{own}:") if isinstance(joint, Mapping) else [f"{column}{own}={joint}"])]
 
 
 class Site(Synthesizer):
@@ -29,8 +37,10 @@ class Site(Synthesizer):
     One site calls host and the others join. Each compares the agreement's code with the others, and calls approve and fit.
 
     Args:
+        name: of this site's run and data domain. The host's also names the joint run, so the other sites see it.
         site: this site's name, which the others see.
-        epsilon, delta: at the host, those of the run. Elsewhere the most that this site approves.
+        epsilon, delta: at the host, those of the run. Elsewhere the most that this site approves; delta is 1e-5
+            unless it is given. domain_epsilon states a larger budget for the data domain.
         nominal_size, class_names: this site's own. The other sites see them.
         **keys: as for Synthesizer, without a cluster. Only the host may set keys that decide the model.
     """
@@ -47,10 +57,11 @@ class Site(Synthesizer):
 
         Args:
             sites: how many take part, this one among them.
-            relay: the URL at which all reach `dploda relay`.
+            relay: the URL at which all reach `dploda relay`, with the login that it prints.
             trusted: how many must add their share of the noise and keep it secret; by default all but one.
             invite: is called with the invitation, which only the other sites may get. By default it goes into a file.
-            names: what the joint run calls some of this site's classes, kinds, labels or values.
+            names: what the joint run calls some of this site's classes, kinds, labels or values, as {"tumor": "tumour"}
+                or, for one label, {"sex": {"M": "male"}}. A name that is mapped onto itself stays apart from similar ones.
             images, labels, groups, **options: as for Synthesizer.fit.
         """
         settings = self._joint_keys()
@@ -75,13 +86,28 @@ class Site(Synthesizer):
         spec, args = self._proposed(), ["sites", "approve", str(self._workspace.config), *self._site]
         return Agreement.from_json(query(*args), spec, execute(args, lambda line: None).partition("\n\n")[0])
 
+    def rename(self, names: Mapping[Any, Any]) -> Agreement:
+        """Renames or joins names of the joint run, in the form of host's names. Every site does the same before fit,
+        and then approves the new code."""
+        with self._workspace.open():
+            draft = self._workspace.folder / "renaming.yaml"
+            # The program edits YAML, and finds a section by its line.
+            draft.write_text("".join(f"{key}: {json.dumps(value, ensure_ascii=False)}\n" for key, value in self._proposed().items()), encoding="utf-8")
+            try:
+                execute(["sites", "rename", *self._site, "--", draft, *mappings(names)], lambda line: None)
+                config.write(self._workspace.config, config.read(draft))
+            finally:
+                draft.unlink()
+        return self.agreement()
+
     def approve(self, code: str) -> Agreement:
         """Approves the agreement if it has this code. Hear the code from each other site, by telephone or signed mail:
         this site's own proves nothing."""
         with self._workspace.open():
             spec, offered = self._proposed(), self.agreement()
+            hosts = offered.sites[0] == self.site
             for name in "epsilon", "delta":
-                if (most := self._declared[name]) is not None and getattr(offered, name) > most:
+                if (most := self._declared[name] or (None if hosts else USUAL_DELTA)) and getattr(offered, name) > most:
                     raise Refused(f"the joint run has {name} {getattr(offered, name):g}, and this site allows {most:g}. Nothing is approved")
             self._register(spec)
             # The program cannot edit JSON. It checks the code against this draft, which counts only once it has.
@@ -160,9 +186,10 @@ class Site(Synthesizer):
 
     def _propose(self, role: str, terms: dict[str, Any], invitation: str, invite: Callable[[str], object], names: Mapping[Any, Any] | None,
                  examples: tuple[Any, Any, Any], options: dict[str, Any]) -> Agreement:
-        terms |= {"site": self.site, "map": [f"{own}={joint}" for own, joint in (names or {}).items()]}
+        terms |= {"site": self.site, "map": mappings(names or {})}
         regions = Regions(options.pop("masks", None), options.pop("boxes", None), options.get("kinds"))
-        proposal = config.plain({"terms": terms, "invitation": config.fingerprint(invitation), "options": options})
+        recorded = terms | {"relay": terms["relay"] and re.sub(r"//[^/]*@", "//", terms["relay"])}  # without the login
+        proposal = config.plain({"terms": recorded, "invitation": config.fingerprint(invitation), "options": options})
         options.pop("kinds", None)
 
         def draft(folder: Path, of_init: dict[str, Any], out: Path) -> str:
