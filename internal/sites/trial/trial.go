@@ -27,6 +27,9 @@ const (
 	spec   = "run.yaml"
 )
 
+// budget is the ε that each site states for its data domain.
+const budget = "8"
+
 // A Site is a folder of a Trial.
 type Site struct {
 	Name  string
@@ -83,7 +86,7 @@ func (t *Trial) Agree(ctx context.Context) error {
 	}, "sites", "approve", spec, "--state", State)
 	for _, s := range t.Sites {
 		if err == nil {
-			err = t.do(ctx, s, nil, nil, "sites", "approve", spec, heard, "--state", State)
+			err = t.do(ctx, s, nil, nil, "sites", "approve", spec, heard, "--epsilon", budget, "--state", State)
 		}
 	}
 	return err
