@@ -152,7 +152,10 @@ func TestARunIsFinishedWheneverSitesLeave(t *testing.T) {
 			j.hears(name, 1, "site s2 has withdrawn")
 			j.goOn(name, 1)
 		},
-		"gone, and back alone": func(j *jointTrial, name string) { j.goOn(name, 0) },
+		"restored": func(j *jointTrial, name string) {
+			restoreLedger(j.sites[0])
+			j.goOn(name, 0)
+		},
 	} {
 		t.Run(fault, func(t *testing.T) {
 			t.Parallel()
@@ -166,6 +169,25 @@ func TestARunIsFinishedWheneverSitesLeave(t *testing.T) {
 				goOn(j, fmt.Sprintf("at arrow %d (%s)", i, arrow))
 			}
 		})
+	}
+}
+
+// restoreLedger enters in a site's ledger that it comes from a checkpoint, after which nothing was charged.
+func restoreLedger(x *trial) {
+	run := x.view()
+	if run.Complete() {
+		return
+	}
+	store, err := OpenStore(x.dir, nil)
+	if err != nil {
+		x.t.Fatal(err)
+	}
+	err = store.Propose(func(prev ledger.Hash) ledger.Entry {
+		phase := run.Phases[run.Current()].Mechanism.Phase
+		return ledger.Restore{Run: x.id.ID, Prev: prev, Phase: phase, Incarnation: ledger.Incarnation{1}, Reason: "lost"}
+	})
+	if err := errors.Join(err, store.Close()); err != nil {
+		x.t.Fatal(err)
 	}
 }
 
@@ -231,9 +253,9 @@ func backUp(x *trial) (restore func()) {
 func TestARolledBackSiteCountsWhatItLostAndEndsAlone(t *testing.T) {
 	t.Parallel()
 	for step := range 3 {
-		for further := range 2 {
+		for further := range min(2, 3-step) {
 			name := fmt.Sprintf("back to step %d from step %d", step, step+further)
-			j := newJointTrial(t, 3, 3, 2)
+			j := newJointTrial(t, 3, 2, 2)
 			wait, stop := j.start(1)
 			x := j.sites[0]
 			crashAtNext(x, "before charge", step)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
@@ -94,7 +93,7 @@ func smallerRoster(s *config.Sites, without []string, alone bool) (*remainingRos
 			return nil, fmt.Errorf("--without names %q, and the other sites of this run are %s", name, strings.Join(others, ", "))
 		}
 	}
-	r.Trusted = max(1, plan.Mechanism{Sites: len(s.Roster), Trusted: s.Trusted}.Without(len(r.Without)).Trusted)
+	r.Trusted = max(1, s.Trusted-len(r.Without)) // as the ledger will derive it
 	return r, nil
 }
 
