@@ -89,6 +89,8 @@ type LedgerVerification struct {
 	Head    string `json:"head"`
 	Domains int    `json:"domains"`
 	Runs    int    `json:"runs"`
+
+	JointRuns []privacy.JointRun `json:"joint_runs,omitempty"`
 }
 
 // VerifyLedger replays an exported ledger or, with an empty path, the site's: it
@@ -114,13 +116,21 @@ func VerifyEntries(events [][]byte, where string) (*LedgerVerification, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s is damaged or was edited: %w", where, err)
 	}
-	return &LedgerVerification{where, view.Entries, view.Head.String(), len(view.Domains), len(view.Runs)}, nil
+	joint, err := privacy.JointRuns(view)
+	if err != nil {
+		return nil, err
+	}
+	return &LedgerVerification{where, view.Entries, view.Head.String(), len(view.Domains), len(view.Runs), joint}, nil
 }
 
 // Text is the verification for people.
 func (v *LedgerVerification) Text() string {
-	return fmt.Sprintf("%s: verified, %s, %s, %s\n  head %s\n", v.Ledger,
+	text := fmt.Sprintf("%s: verified, %s, %s, %s\n  head %s\n", v.Ledger,
 		terminal.Count(v.Entries, "entry"), terminal.Count(v.Domains, "domain"), terminal.Count(v.Runs, "run"), v.Head)
+	for _, r := range v.JointRuns {
+		text += terminal.Harmless(fmt.Sprintf("  run %s is joint, with the sites %s\n", r.Run, r.Summary()))
+	}
+	return text
 }
 
 // MayContinue refuses a run that the ledger does not know or that is at its end, and

@@ -29,6 +29,8 @@ type ledgerRunFacts struct {
 	EpsilonSpent  *float64           `json:"epsilon_spent"`
 	Delta         float64            `json:"delta"`
 	Phases        []ledgerPhaseFacts `json:"phases"`
+	// Sites is that of a joint run.
+	Sites *Sites `json:"sites,omitempty"`
 	// Restores are the restorations from a checkpoint whose later ledger was lost.
 	Restores []restoreFacts `json:"restores,omitempty"`
 	// Open is the step that is planned and not committed.
@@ -91,6 +93,10 @@ func describeRun(view ledger.View, run ledger.RunView) (ledgerRunFacts, error) {
 	if a.TestMode {
 		return r, nil
 	}
+	var err error
+	if r.Sites, err = sitesOf(run); err != nil {
+		return r, err
+	}
 	budget := a.Budget.Epsilon()
 	r.EpsilonBudget = &budget
 	epsilon, err := Spent(view, run)
@@ -128,6 +134,9 @@ func (r ledgerRunFacts) rows(t *terminal.Table) {
 		t.Row("  privacy spent", "ε ∞ of %g at δ %g", *r.EpsilonBudget, r.Delta)
 	default:
 		t.Row("  privacy spent", "ε %s of %g at δ %g", UpTo(6, *r.EpsilonSpent), *r.EpsilonBudget, r.Delta)
+	}
+	if r.Sites != nil {
+		t.Row("  sites", "%s", r.Sites.Summary())
 	}
 	for _, p := range r.Phases {
 		state := "open"
