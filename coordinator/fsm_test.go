@@ -67,6 +67,7 @@ func everything(t *testing.T) *fsm {
 		jobs.Announce{Replica: "c1-00000000", Port: "h:1", Bus: "h:2", Routes: "h:3"},
 		jobs.Destroyed{Run: jobs.ID{9}, Replica: "c1-00000000"},
 		jobs.Forget{Replica: "c2-00000000", ForGood: true},
+		jobs.Allow{Run: jobs.ID{9}, Relay: "ws://relay:7500", Roster: jobs.Hash{8}, By: "c1", Time: now},
 		jobs.Require(2, "v1.2.3"),
 	} {
 		apply(jobs.Encode(e))

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/sites"
 	"github.com/dploda/dploda/internal/sites/sitestest"
@@ -242,7 +241,9 @@ func TestAClusterIsASiteWhoseLeaderMayDie(t *testing.T) {
 			c := &testCluster{t: t, authority: authority, steps: 3, generations: map[uint64][]uint64{}}
 			c.begin("c1", "c2", "c3")
 			c.onLeader(func(l *testReplica) error {
-				return l.store.AdoptSecret(t.Context(), jobs.ID(j.sites[0].id.ID), siteSecret(0))
+				secret := siteSecret(0)
+				_, err := l.store.Agree(t.Context(), keyFile(j.sites[0].id.ID), func() ([]byte, error) { return secret[:], nil })
+				return err
 			})
 			wait, _ := j.start(1)
 			died := make(chan *testReplica, 1)

@@ -5,7 +5,6 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
-	"crypto/subtle"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -108,15 +107,15 @@ func writeKey(stateDir string, run ledger.RunID, key []byte) (*secrets, error) {
 	return s, nil
 }
 
-// AdoptSecret makes the secret of a joint run durable on a majority of a cluster's replicas,
-// before its job is submitted. Asking again with the same one is no error.
-func (s *Store) AdoptSecret(ctx context.Context, run jobs.ID, secret [32]byte) error {
-	agreed, err := s.Agree(ctx, jobs.SecretPath(run), func() ([]byte, error) { return secret[:], nil })
-	defer clear(agreed)
-	if err == nil && subtle.ConstantTimeCompare(agreed, secret[:]) != 1 {
-		err = Refusal{fmt.Errorf("run %s has another secret in this cluster, which can be only one site of it", run)}
+// JointSecret returns a cluster's secret for a joint run. The leader makes it at the first call, when
+// the run is proposed, because the other sites must learn its public key.
+func (s *Store) JointSecret(ctx context.Context, run jobs.ID) ([32]byte, error) {
+	b, err := s.Agree(ctx, jobs.SecretPath(run), randomKey)
+	if err != nil {
+		return [32]byte{}, err
 	}
-	return err
+	defer clear(b)
+	return [32]byte(b), nil
 }
 
 func readKey(stateDir string, run ledger.RunID) (*secrets, error) {

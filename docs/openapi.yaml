@@ -237,6 +237,35 @@ paths:
       responses:
         "200": {description: The check so far, content: {application/json: {schema: {$ref: "#/components/schemas/ImageCheck"}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/joint-runs/{run}/key:
+    parameters: [{$ref: "#/components/parameters/jointRun"}]
+    post:
+      tags: [privacy]
+      operationId: makeSiteKey
+      summary: Make the cluster's secret for a joint run that is being proposed; it never leaves the coordinators
+      responses:
+        "200": {description: What may be known of it, content: {application/json: {schema: {$ref: "#/components/schemas/SiteKey"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/joint-runs/{run}/withdrawal:
+    parameters: [{$ref: "#/components/parameters/jointRun"}]
+    post:
+      tags: [privacy]
+      operationId: signWithdrawal
+      summary: Sign in advance the message with which 'dploda sites withdraw' would leave the run
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/WithdrawalRequest"}}}}
+      responses:
+        "200": {description: The message, content: {application/json: {schema: {type: object}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/joint-runs/{run}/allow:
+    parameters: [{$ref: "#/components/parameters/jointRun"}]
+    post:
+      tags: [privacy]
+      operationId: allowJointRun
+      summary: Allow the relay and the sites of a joint run; this takes a coordinator's certificate
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/AllowRequest"}}}}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/tokens:
     post:
       tags: [nodes]
@@ -323,6 +352,7 @@ components:
   parameters:
     job: {name: job, in: path, required: true, description: "a job's name, its id, or four or more of that one's first digits", schema: {type: string, minLength: 1}}
     replica: {name: id, in: path, required: true, description: id of a Replica, schema: {type: string}}
+    jointRun: {name: run, in: path, required: true, description: sites.run of its config, schema: {$ref: "#/components/schemas/ID"}}
     worker: {name: name, in: path, required: true, description: a worker's name, schema: {type: string}}
     base: {name: base, in: path, required: true, description: SHA-256 of its manifest, schema: {$ref: "#/components/schemas/Hash"}}
 
@@ -348,6 +378,42 @@ components:
         error: {type: string, description: a sentence for people}
         leader: {type: string, description: "HOST:PORT to ask instead"}
 
+    SiteKey:
+      type: object
+      required: [public, pad]
+      properties:
+        public: {type: string, description: the site's key in sites.roster}
+        pad: {$ref: "#/components/schemas/Hash", description: sites.group_key is the group key XOR these bytes}
+
+    Roster:
+      type: object
+      required: [sites, self, trusted]
+      properties:
+        sites: {type: array, items: {$ref: "#/components/schemas/RosterSite"}}
+        self: {type: string, description: this cluster's name among the sites}
+        trusted: {type: integer, description: sites.trusted}
+
+    RosterSite:
+      type: object
+      required: [name, key]
+      properties:
+        name: {type: string}
+        key: {type: string}
+
+    AllowRequest:
+      type: object
+      required: [relay, roster]
+      properties:
+        relay: {type: string, description: sites.relay}
+        roster: {$ref: "#/components/schemas/Roster"}
+
+    WithdrawalRequest:
+      type: object
+      required: [roster, group_key]
+      properties:
+        roster: {$ref: "#/components/schemas/Roster"}
+        group_key: {type: string, description: sites.group_key}
+
     SubmitRequest:
       type: object
       required: [job, kind, config]
@@ -359,7 +425,6 @@ components:
         data: {type: string, description: "folder of the images on the cluster's machines, in place of the config's"}
         test_seed: {type: integer, minimum: 0, description: carry the job out reproducibly and NOT privately; only for public data}
         reuse: {type: boolean, description: "if a job has this kind, config, data and test_seed, in whatever state, answer with that job and queue none. Without it, a second request with another id spends its ε again"}
-        secret: {type: string, description: "only with the config of a joint run, whose sites.run must be job: the site's run secret, as 64 hexadecimal digits. It reaches the coordinators' disks, and never the log"}
 
     Job:
       type: object

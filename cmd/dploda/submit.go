@@ -35,7 +35,6 @@ type submitFlags struct {
 	testSeed  uint64
 	pretrain  bool
 	run       string
-	state     string
 	again     bool
 	unchecked bool
 }
@@ -65,6 +64,9 @@ A failed or stopped job that spent nothing is simply replaced.
 cluster, or that was restored from a checkpoint, with the config that it was begun
 with.
 
+A joint run must have been allowed ('dploda sites allow'). If it is stopped or has failed, submit
+lets it go on, with the relay that the config names now.
+
 --test-seed is for trials on public images. Such a job is not private, which the ledger
 notes as ε = ∞ in a data domain of its own: the cluster's other runs and their budgets
 are as if it had never been.`,
@@ -89,8 +91,7 @@ are as if it had never been.`,
 					return err
 				}
 			}
-			forget, err := f.handOver(cmd, c, q)
-			if err != nil {
+			if err := f.prepareJoint(cmd, c, q); err != nil {
 				return err
 			}
 			if err := q.Check(); err != nil {
@@ -116,9 +117,6 @@ are as if it had never been.`,
 				f.note(cmd, survival(s, q.found, q.minWorkers()))
 			}
 			j, err := c.Submit(cmd.Context(), q.SubmitRequest)
-			if err == nil {
-				err = forget()
-			}
 			if err != nil {
 				return err
 			}
@@ -139,7 +137,6 @@ are as if it had never been.`,
 	flags.BoolVar(&f.again, "again", false, "submit it though the cluster has a job with this config, whatever became of that one")
 	flags.BoolVar(&f.unchecked, "no-image-check", false, "queue the job without asking the machines for its images, which may arrive later")
 	flags.StringVar(&f.run, "continue", "", "the whole id of a run of the ledger that was begun before the cluster")
-	flags.StringVar(&f.state, "state", "", "the state folder in which 'dploda sites' left this site's key for a joint run, which moves to the cluster (default $XDG_STATE_HOME/dploda)")
 	flags.Uint64Var(&f.testSeed, "test-seed", 0, "make every draw a function of this seed: reproducible and NOT private; only for public data")
 	return cmd
 }

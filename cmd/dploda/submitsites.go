@@ -1,41 +1,34 @@
 package main
 
 import (
-	"encoding/hex"
 	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/sites/keystore"
-	"github.com/dploda/dploda/internal/statedir"
+	"github.com/dploda/dploda/internal/cluster/jobs"
 )
 
-// handOver gives the job of a joint run its id and its secret. It returns what destroys this machine's
-// copy, once the cluster has the job.
-func (f *submitFlags) handOver(cmd *cobra.Command, c *api.Client, q *submission) (forget func() error, _ error) {
+// prepareJoint gives the job of a joint run its id. A job that was stopped or has failed goes on
+// with this config, which may name another relay or leave sites out.
+func (f *submitFlags) prepareJoint(cmd *cobra.Command, c *api.Client, q *submission) error {
 	if q.spec == nil || q.spec.Sites == nil || f.run != "" {
-		f.unused(cmd, "it names where a joint run's key lies", "state")
-		return func() error { return nil }, nil
+		return nil
 	}
 	q.Job = q.spec.Sites.ID()
-	state, err := statedir.Dir(f.state)
-	if err != nil {
-		return nil, err
-	}
-	store := keystore.Store{State: state, Sites: q.spec.Sites}
-	if j, err := c.Job(cmd.Context(), q.Job.String()); err == nil { // an interrupted submit may have left the key
-		return nil, errors.Join(fmt.Errorf("this joint run is %s, which %s: %s", jobName(j), stateText(j), f.goOn(j)), store.Destroy())
+	switch j, err := c.Job(cmd.Context(), q.Job.String()); {
+	case errors.As(err, new(api.Refused)): // there is none
+	case err != nil:
+		return err
+	case j.State == jobs.StoppedAt || j.State == jobs.FailedEnd:
+		f.run = q.Job.String()
+	default:
+		return fmt.Errorf("this joint run is %s, which %s: %s", jobName(j), stateText(j), f.goOn(j))
 	}
 	a, err := f.agreement(cmd, q.spec)
-	if err != nil {
-		return nil, err
+	if err == nil && !a.Approved {
+		err = errors.New("this site has not approved the joint run as it is now: look at it with 'dploda sites approve CONFIG'")
 	}
-	if !a.Approved {
-		return nil, errors.New("this site has not approved the joint run as it is now: look at it with 'dploda sites approve CONFIG'")
-	}
-	secret, err := store.Secret()
-	q.Secret = hex.EncodeToString(secret[:])
-	return store.Destroy, err
+	return err
 }

@@ -277,7 +277,7 @@ func (n *node) run(ctx context.Context) error {
 	mux.HandleFunc(http.MethodPut+" "+progressRoute, n.takeProgress)
 	mux.Handle("/", n.inside(api.NewHandler(api.Options{
 		Cluster: n, From: peer.From, Refuse: n.superseded, Admit: n.admit, OwnLog: n.ownLog, Page: newPages(n).steady.Get, Now: time.Now, Log: n.log,
-		FinishSampling: n.finishSampling, EndedEarly: n.endedEarly, CheckImages: checks.poll, Showing: n.shareProgress,
+		SiteKeys: siteKeys{n.store, n.change}, FinishSampling: n.finishSampling, EndedEarly: n.endedEarly, CheckImages: checks.poll, Showing: n.shareProgress,
 	})))
 	group.Go(func() { _ = n.port.Serve(mux) })
 	defer n.port.Close() // before group.Wait

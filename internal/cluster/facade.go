@@ -45,7 +45,9 @@ func (n *node) Propose(ctx context.Context, e jobs.Entry) error {
 		if err := n.checkSampling(job); err != nil {
 			return api.Refused{Err: err}
 		}
-		// The previous release may read its config otherwise.
+	}
+	switch e.(type) {
+	case jobs.Submit, jobs.Resubmit, jobs.Allow: // the previous release may read even a config otherwise
 		if err := n.change(ctx, n.store.RequireLogVersion); err != nil {
 			return err
 		}

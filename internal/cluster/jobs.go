@@ -11,6 +11,8 @@ import (
 	"unicode"
 
 	"github.com/dploda/dploda/coordinator"
+	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/pretraining"
@@ -253,6 +255,12 @@ func (n *node) do(ctx context.Context, j jobs.Job) (string, error) {
 	spec, err := config.ParseRun("job "+j.Name, []byte(j.Config), func(string) (string, bool) { return "", false })
 	if err != nil {
 		return "", err
+	}
+	// A leader of the previous release may have queued it without asking.
+	if _, admitted := n.store.View().Run(ledger.RunID(j.Job)); spec.Sites != nil && !admitted {
+		if err := api.CheckAllowed(n.store.Jobs(), spec.Sites); err != nil {
+			return "", err
+		}
 	}
 	n.minimum.Store(int64(max(1, spec.Workers.Min)))
 	defer n.minimum.Store(0)

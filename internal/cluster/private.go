@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dploda/dploda/coordinator"
-	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/cluster/replica"
 	"github.com/dploda/dploda/internal/process/clock"
@@ -112,16 +110,4 @@ func (n *node) undestroyed(over []jobs.ID) (notes []string) {
 		notes = append(notes, note)
 	}
 	return notes
-}
-
-// AdoptSecret lets the API take a joint run.
-func (n *node) AdoptSecret(ctx context.Context, job jobs.ID, secret [32]byte) error {
-	if err := n.Current(ctx); err != nil {
-		return err
-	}
-	err := n.store.AdoptSecret(ctx, job, secret)
-	if errors.As(err, new(coordinator.Refusal)) {
-		return api.Refused{Err: err}
-	}
-	return err
 }

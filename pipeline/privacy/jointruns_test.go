@@ -18,7 +18,7 @@ func TestALedgerNamesTheSitesAndEpsilonByItsOwnShare(t *testing.T) {
 	}
 	var table terminal.Table
 	described.Rows(&table)
-	for _, want := range []string{strings.Join(stated.Names, ", "), "h = 3", "ε is " + UpTo(2, stated.EpsilonOwnShare)} {
+	for _, want := range []string{strings.Join(stated.Names, ", "), "h = 5", "ε is " + UpTo(2, stated.EpsilonOwnShare)} {
 		if !strings.Contains(table.String(), want) {
 			t.Errorf("%q is not in\n%s", want, table.String())
 		}

@@ -33,10 +33,11 @@ func (h *handler) submit(r *http.Request, who certs.Peer, q SubmitRequest) (any,
 	if j, found, err := h.reusable(r.Context(), q); found || err != nil {
 		return j, err
 	}
-	if err := h.adoptSecret(r.Context(), q); err != nil {
+	entry, err := h.submission(r.Context(), e)
+	if err != nil {
 		return nil, err
 	}
-	if err := h.propose(r, e); err != nil {
+	if err := h.propose(r, entry); err != nil {
 		return nil, err
 	}
 	v := h.Cluster.View()
@@ -296,8 +297,9 @@ func (h *handler) destroyed(r *http.Request, who certs.Peer) (any, error) {
 	if i := strings.LastIndexByte(e.Replica, '-'); i < 0 || e.Replica[:i] != who.Name {
 		return nil, statusError{http.StatusForbidden, fmt.Errorf("coordinator %s may not speak for replica %s", who.Name, e.Replica)}
 	}
-	if err := e.Run.UnmarshalText([]byte(r.PathValue("run"))); err != nil {
-		return nil, badRequest("%q is not the id of a run: %w", r.PathValue("run"), err)
+	var err error
+	if e.Run, err = runIn(r); err != nil {
+		return nil, err
 	}
 	return struct{}{}, h.propose(r, e)
 }

@@ -43,6 +43,8 @@ type Options struct {
 	Refuse func(certs.Peer) error
 	// Admit answers a machine that joins by an invitation; nil admits none.
 	Admit func(certs.Application) (certs.Admission, error)
+	// SiteKeys serves the keys of joint runs; nil: no such routes.
+	SiteKeys SiteKeys
 	// FinishSampling ends a job's sampling early; nil: no such route.
 	FinishSampling func(context.Context, jobs.ID) error
 	// EndedEarly reports that FinishSampling was done to a job; it may be nil.
@@ -107,12 +109,17 @@ func NewHandler(o Options) http.Handler {
 		"POST /v1/domains":                       {operators, withBody(h.register)},
 		"POST /v1/domains/{name}":                {operators, withBody(h.revise)},
 		"POST /v1/ledger/{run}/close":            {operators, h.closeRun},
+		"POST /v1/joint-runs/{run}/allow":        {coordinators, withBody(h.allow)},
 		"POST /v1/bases":                         {operators, h.offer},
 		"POST /v1/pieces/{hash}":                 {operators, h.piece},
 	} {
 		mux.Handle(pattern, h.guard(route.roles, asJSON(route.answer)))
 	}
 	mux.Handle("GET /v1/ledger", h.guard(operators, h.ledger))
+	if o.SiteKeys != nil {
+		mux.Handle("POST /v1/joint-runs/{run}/key", h.guard(operators, asJSON(h.siteKey)))
+		mux.Handle("POST /v1/joint-runs/{run}/withdrawal", h.guard(operators, asJSON(withBody(h.withdrawal))))
+	}
 	if o.FinishSampling != nil {
 		mux.Handle("POST /v1/jobs/{job}/finish", h.guard(operators, asJSON(h.finishSampling)))
 	}
@@ -176,7 +183,7 @@ func (h *handler) authorize(r *http.Request, roles []certs.Role) (certs.Peer, er
 	case !ok:
 		return who, statusError{http.StatusForbidden, errors.New("this needs a certificate of the cluster")}
 	case !slices.Contains(roles, who.Role):
-		return who, statusError{http.StatusForbidden, fmt.Errorf("%s %s may not ask for this; it takes the certificate of an %s", who.Role, who.Name, roles[0])}
+		return who, statusError{http.StatusForbidden, fmt.Errorf("%s %s may not ask for this; it takes the certificate of %s", who.Role, who.Name, withArticle(roles[0]))}
 	}
 	err := h.checkNode(r, who)
 	if refused := h.Refuse(who); refused != nil {
@@ -320,4 +327,11 @@ func decode[T any](r *http.Request) (v T, err error) {
 		err = errors.New("it is empty")
 	}
 	return v, badRequest("the request's body is not what this version expects: %s", strings.TrimPrefix(err.Error(), "json: "))
+}
+
+func withArticle(role certs.Role) string {
+	if role == certs.Operator {
+		return "an operator"
+	}
+	return "a " + string(role)
 }

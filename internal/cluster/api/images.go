@@ -60,6 +60,11 @@ func (h *handler) checkImages(r *http.Request, who certs.Peer, q ImageCheckReque
 	if _, err := resolve(&e, q.Config); err != nil {
 		return nil, statusError{http.StatusBadRequest, err}
 	}
+	if who.Role == certs.Operator { // before the machines read for hours what could not be submitted
+		if _, err := h.checkJoint(r.Context(), e); err != nil {
+			return nil, err
+		}
+	}
 	q.Config = e.Config
 	return h.CheckImages(r.Context(), q)
 }

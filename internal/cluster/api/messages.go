@@ -16,8 +16,6 @@ type SubmitRequest struct {
 	// Reuse makes the request idempotent across clients: where a job was asked for the same
 	// (SameAs), that one is the answer and nothing is queued.
 	Reuse bool `json:"reuse,omitempty"`
-	// Secret is the run secret of a joint run, in hexadecimal. It reaches the replicas' disks, and never the log.
-	Secret string `json:"secret,omitempty"`
 }
 
 // Job is a job as clients are told of it.

@@ -120,6 +120,8 @@ func TestEveryFieldIsDescribed(t *testing.T) {
 		"JoinRequest": reflect.TypeFor[JoinRequest](), "Grant": reflect.TypeFor[certs.Grant](), "TransferRequest": reflect.TypeFor[TransferRequest](),
 		"Application": reflect.TypeFor[certs.Application](), "Admission": reflect.TypeFor[certs.Admission](), "LostWorker": reflect.TypeFor[LostWorker](), "Reserve": reflect.TypeFor[Reserve](),
 		"ImageCheckRequest": reflect.TypeFor[ImageCheckRequest](), "ImageCheck": reflect.TypeFor[ImageCheck](), "NodeImages": reflect.TypeFor[NodeImages](),
+		"SiteKey": reflect.TypeFor[SiteKey](), "Roster": reflect.TypeFor[Roster](), "RosterSite": reflect.TypeFor[RosterSite](),
+		"AllowRequest": reflect.TypeFor[AllowRequest](), "WithdrawalRequest": reflect.TypeFor[WithdrawalRequest](),
 		"BusReply": reflect.TypeFor[BusReply](), "NewReplica": reflect.TypeFor[NewReplica](), "BaseReply": reflect.TypeFor[BaseReply](),
 	}
 	for name, s := range schemas {
@@ -254,6 +256,9 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		{nil, "", "", []jobs.Entry{jobs.Announce{Replica: "c2-1", Port: "c2:1", Bus: "c2:2", Routes: "c2:3"}, jobs.Agree{Path: jobs.SecretPath(jobs.ID{7}), Hash: jobs.Hash{7}}}},
 		{operator, "DELETE /v1/replicas/{id}", "c2-1", nil},
 		{c2, "POST /v1/replicas/{id}/destroyed/{run}", "c2-1 " + jobs.ID{7}.String(), nil},
+		{operator, "POST /v1/joint-runs/{run}/key", jobs.ID{7}.String(), nil},
+		{operator, "POST /v1/joint-runs/{run}/withdrawal", jobs.ID{7}.String(), WithdrawalRequest{roster, jobs.Hash{1}.String()}},
+		{c2, "POST /v1/joint-runs/{run}/allow", jobs.ID{7}.String(), AllowRequest{"ws://relay:7500", roster}},
 		{operator, "POST /v1/leader/transfer", "", TransferRequest{}},
 		{operator, "POST /v1/domains", "", NewDomain{Name: "d", Epsilon: 1, Delta: 1e-5, Unit: "image", Adjacency: "add-remove"}},
 		{operator, "POST /v1/domains/{name}", "d", Revision{Epsilon: 2, Reason: "more"}},

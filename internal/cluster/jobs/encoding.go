@@ -114,6 +114,10 @@ func decodeEntry(kind string, body []byte) (Entry, error) {
 		return decodeAs[Forget](body)
 	case Destroyed{}.kind():
 		return decodeAs[Destroyed](body)
+	case Allow{}.kind():
+		return decodeAs[Allow](body)
+	case Resubmit{}.kind():
+		return decodeAs[Resubmit](body)
 	case Requirement{}.kind():
 		return decodeAs[Requirement](body)
 	}

@@ -22,7 +22,7 @@ package jobs
 
 // Entry is one of Submit, Begin, StageDone, NameCheckpoint, Finish, StopJob,
 // StartJob, AddToken, UseToken, Meet, Evict, Readmit, Agree,
-// Announce, Forget, Destroyed and Requirement.
+// Announce, Forget, Destroyed, Requirement, Allow and Resubmit.
 type Entry interface {
 	kind() string
 	validate() error

@@ -139,6 +139,11 @@ func (m *Machine) carryOut(e Entry) (changed bool, a Answer) {
 		changed, a.Err = m.destroyed(e)
 	case Requirement:
 		changed, a.Err = m.require(e)
+	case Allow:
+		m.allow(e)
+		changed = true
+	case Resubmit:
+		changed, a.Err = m.ofJob(e.Job, func(j *Job) (bool, error) { return m.resubmit(j, e) })
 	case Begin:
 		changed, a.Err = m.ofJob(e.Job, func(j *Job) (bool, error) { return m.beginJob(j, e) })
 	case StageDone:

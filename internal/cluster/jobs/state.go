@@ -47,6 +47,8 @@ type View struct {
 	Removed []string `json:"removed,omitempty"`
 	// Requirements have raised the version of the log, in this order; written as Destroyed is.
 	Requirements []Requirement `json:"needs,omitempty"`
+	// Allowed are the joint runs that administrators have allowed, oldest first; written as Destroyed is.
+	Allowed []Allow `json:"allowed,omitempty"`
 	// Applied are the last entries' ids and hashes, oldest first.
 	Applied []Applied `json:"applied"`
 }
@@ -180,6 +182,7 @@ func (v View) clone() View {
 	v.Workers, v.Evicted = maps.Clone(v.Workers), maps.Clone(v.Evicted)
 	v.Agreed, v.Replicas = slices.Clone(v.Agreed), slices.Clone(v.Replicas)
 	v.Destroyed, v.Removed, v.Requirements = slices.Clone(v.Destroyed), slices.Clone(v.Removed), slices.Clone(v.Requirements)
+	v.Allowed = slices.Clone(v.Allowed)
 	return v
 }
 
@@ -245,7 +248,7 @@ func (v View) check() error {
 	if v.Running != (ID{}) && !seen[v.Running] {
 		return errors.New("a job runs that nobody submitted")
 	}
-	if err := errors.Join(v.checkReplicas(), v.checkDestroyed(), v.checkRequirements()); err != nil {
+	if err := errors.Join(v.checkReplicas(), v.checkDestroyed(), v.checkRequirements(), v.checkAllowed()); err != nil {
 		return err
 	}
 	if len(v.Applied) > keepApplied {

@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path"
@@ -33,18 +34,24 @@ func (e Submit) validate() error {
 		return fmt.Errorf("job %s is a pre-training, which adds no noise, and its images are not declared public (data.public)", e.Name)
 	case e.Kind == Pretrain && e.TestSeed != nil:
 		return fmt.Errorf("job %s is a pre-training, whose draws follow from its config's seed: it takes no test seed", e.Name)
-	case e.Config == "":
-		return fmt.Errorf("job %s has no config", e.Name)
-	case len(e.Config) > MaxConfig:
-		return fmt.Errorf("the config of job %s has %d bytes, %d are allowed", e.Name, len(e.Config), MaxConfig)
-	case !utf8.ValidString(e.Config) || strings.ContainsRune(e.Config, 0):
-		return fmt.Errorf("the config of job %s is not text", e.Name)
 	case len(e.Data) > maxFolder || !plainText(e.Data):
 		return fmt.Errorf("the data folder of job %s is not the path of a folder", e.Name)
 	case !validNode(e.By):
 		return nodeError("an operator", e.By)
 	}
-	return checkTime(e.Time)
+	return cmp.Or(checkConfig(e.Name, e.Config), checkTime(e.Time))
+}
+
+func checkConfig(job, config string) error {
+	switch {
+	case config == "":
+		return fmt.Errorf("job %s has no config", job)
+	case len(config) > MaxConfig:
+		return fmt.Errorf("the config of job %s has %d bytes, %d are allowed", job, len(config), MaxConfig)
+	case !utf8.ValidString(config) || strings.ContainsRune(config, 0):
+		return fmt.Errorf("the config of job %s is not text", job)
+	}
+	return nil
 }
 
 func (e Begin) validate() error { return checkJob(e.Job) }

@@ -292,6 +292,18 @@ var fields = map[string]map[string]string{
 		"Outcome Outcome": "a word",
 		"Text string":     freeText,
 	},
+	"internal/cluster/jobs.Allow": {
+		"Run ID":       "random",
+		"Relay string": setting,
+		"Roster Hash":  "of names and public keys",
+		"By string":    member,
+		"Time int64":   "a clock",
+	},
+	"internal/cluster/jobs.Resubmit": {
+		"Job ID":          "random",
+		"Config string":   setting,
+		"ConfigHash Hash": setting,
+	},
 	"internal/cluster/jobs.StopJob": {
 		"Job ID": "random",
 	},
