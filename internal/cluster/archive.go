@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/internal/cluster/blobs"
@@ -32,15 +33,21 @@ func archivesOf(id jobs.ID) string { return path.Join("jobs", id.String(), "stag
 func archiveName(stage string) string { return "share/" + stage + ".tar" }
 func blobName(stage string) string    { return "stages/" + stage }
 
+// archives replicates the files that a job's stages write, as one tar archive for each stage.
+type archives struct {
+	*member
+	obstacle     *obstacle
+	failedChunks sync.Map // by the hash of their archive; see readNow
+}
+
 // publish replicates what a stage wrote, and records in the log that it is done.
-func (r *jobReplica) publish(ctx context.Context, folder *rundir.Folder, stage string, term uint64) error {
-	site := r.n.store
-	earlier, err := r.earlier(ctx)
+func (a *archives) publish(ctx context.Context, id jobs.ID, folder *rundir.Folder, stage string, term uint64) error {
+	earlier, err := a.readAll(ctx, id)
 	if err != nil {
 		return err
 	}
 	w := &chunkWriter{limit: chunkBytes, put: func(sections ...checkpoint.Section) (checkpoint.Ref, error) {
-		return site.Replicas().Publish(ctx, term, archivesOf(r.j.Job), stage, sections, nil)
+		return a.store.Replicas().Publish(ctx, term, archivesOf(id), stage, sections, nil)
 	}}
 	hash := sha256.New()
 	if err := folder.Archive(io.MultiWriter(w, hash), stage, earlier...); err != nil {
@@ -50,25 +57,41 @@ func (r *jobReplica) publish(ctx context.Context, folder *rundir.Folder, stage s
 	if err != nil {
 		return err
 	}
-	_, err = site.ProposeJob(jobs.StageDone{Job: r.j.Job, Stage: stage, Files: []jobs.File{ // with ascending paths
-		{Path: archiveName(stage), Hash: jobs.Hash(hash.Sum(nil)), Size: w.size}, {Path: blobName(stage), Hash: ref.Hash, Size: w.size},
+	_, err = a.store.ProposeJob(jobs.StageDone{Job: id, Stage: stage, Files: []jobs.File{ // with ascending paths
+		{Path: archiveName(stage), Hash: jobs.Hash(hash.Sum(nil)), Size: w.size},
+		{Path: blobName(stage), Hash: ref.Hash, Size: w.size},
 	}})
 	return err
 }
 
-// earlier are the archives of the job's stages so far.
-func (r *jobReplica) earlier(ctx context.Context) (archives []io.Reader, err error) {
-	j, _ := r.n.store.Jobs().Job(r.j.Job)
+// File implements api.Cluster.
+func (a *archives) File(ctx context.Context, id jobs.ID, f jobs.File) (io.ReadCloser, error) {
+	stage, ok := strings.CutSuffix(strings.TrimPrefix(f.Path, "share/"), ".tar")
+	j, _ := a.store.Jobs().Job(id)
+	blob, known := j.File(blobName(stage))
+	if !ok || !known {
+		return nil, fmt.Errorf("there is no file %s", f.Path)
+	}
+	archive, err := a.readNow(ctx, id, stage, blob)
+	if err != nil {
+		return nil, err
+	}
+	return io.NopCloser(archive), nil
+}
+
+// readAll opens the archives of the job's stages so far.
+func (a *archives) readAll(ctx context.Context, id jobs.ID) (all []io.Reader, err error) {
+	j, _ := a.store.Jobs().Job(id)
 	for _, f := range j.Files {
 		if stage, ok := strings.CutPrefix(f.Path, blobName("")); ok {
-			archive, err := r.n.archive(ctx, r.j.Job, stage, f)
+			archive, err := a.read(ctx, id, stage, f)
 			if err != nil {
 				return nil, err
 			}
-			archives = append(archives, archive)
+			all = append(all, archive)
 		}
 	}
-	return archives, nil
+	return all, nil
 }
 
 // chunkWriter publishes an archive as it is written.
@@ -86,13 +109,15 @@ func (w *chunkWriter) Write(p []byte) (int, error) {
 			return 0, err
 		}
 	}
-	w.chunk, w.size = append(w.chunk, p...), w.size+int64(len(p))
+	w.chunk = append(w.chunk, p...)
+	w.size += int64(len(p))
 	return len(p), nil
 }
 
 func (w *chunkWriter) flush() error {
 	ref, err := w.put(checkpoint.Section{Name: archiveSection, Data: w.chunk})
-	w.chunk, w.hashes = w.chunk[:0], append(w.hashes, ref.Hash[:]...)
+	w.chunk = w.chunk[:0]
+	w.hashes = append(w.hashes, ref.Hash[:]...)
 	return err
 }
 
@@ -105,37 +130,37 @@ func (w *chunkWriter) finish() (checkpoint.Ref, error) {
 	return w.put(last, checkpoint.Section{Name: chunksSection, Data: w.hashes})
 }
 
-// archive reads a stage's archive, and waits for chunks that no replica in reach has.
-func (n *node) archive(ctx context.Context, id jobs.ID, stage string, f jobs.File) (io.Reader, error) {
+// read opens a stage's archive. The reader waits for chunks that no replica in reach has.
+func (a *archives) read(ctx context.Context, id jobs.ID, stage string, f jobs.File) (io.Reader, error) {
 	return readChunks(f, func(hash [32]byte) ([]checkpoint.Section, error) {
 		for missed := false; ; missed = true {
-			sections, err := n.chunk(ctx, id, stage, hash)
+			sections, err := a.chunk(ctx, id, stage, hash)
 			if err == nil {
 				if missed {
-					n.mended()
+					a.obstacle.clear()
 				}
 				return sections, nil
 			}
-			n.log.Warn("a stage's files are on no replica in reach yet", "stage", stage, "cause", err)
+			a.log.Warn("a stage's files are on no replica in reach yet", "stage", stage, "cause", err)
 			if err := clock.Sleep(ctx, tryAgain); err != nil {
 				return nil, fmt.Errorf("the files of stage %s could not be fetched: %w", stage, err)
 			}
-			n.note(sentence(err))
+			a.obstacle.set(sentence(err))
 		}
 	})
 }
 
-// archiveNow is archive for a client, which would take a wait for a fault of the network. An answer that
-// has begun cannot give a reason, so the next one tries first the chunk that failed.
-func (n *node) archiveNow(ctx context.Context, id jobs.ID, stage string, f jobs.File) (io.Reader, error) {
+// readNow is read for a client, which would take a wait for a fault of the network. An answer that has
+// begun cannot give a reason, so the next one first tries the chunk that failed.
+func (a *archives) readNow(ctx context.Context, id jobs.ID, stage string, f jobs.File) (io.Reader, error) {
 	get := func(hash [32]byte) ([]checkpoint.Section, error) {
-		sections, err := n.chunk(ctx, id, stage, hash)
+		sections, err := a.chunk(ctx, id, stage, hash)
 		if err != nil {
-			n.failedChunks.Store(f.Hash, hash)
+			a.failedChunks.Store(f.Hash, hash)
 		}
 		return sections, err
 	}
-	if hash, ok := n.failedChunks.LoadAndDelete(f.Hash); ok {
+	if hash, ok := a.failedChunks.LoadAndDelete(f.Hash); ok {
 		if _, err := get(hash.([32]byte)); err != nil {
 			return nil, err
 		}
@@ -181,21 +206,24 @@ func (r *chunkReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// chunk asks the other replicas for one that is not whole here.
-func (n *node) chunk(ctx context.Context, id jobs.ID, stage string, hash [32]byte) ([]checkpoint.Section, error) {
+// chunk returns one chunk, from another replica if it is missing or damaged here.
+func (a *archives) chunk(ctx context.Context, id jobs.ID, stage string, hash [32]byte) ([]checkpoint.Section, error) {
 	ref := checkpoint.Ref{Label: stage, Hash: hash}
-	store, err := n.store.Replicas().Store(archivesOf(id))
+	store, err := a.store.Replicas().Store(archivesOf(id))
 	if err != nil {
 		return nil, err
 	}
 	if sections, err := store.Get(ref); err == nil {
 		return sections, nil
 	}
-	err = n.store.Replicas().Fetch(ctx, archivesOf(id), ref)
+	err = a.store.Replicas().Fetch(ctx, archivesOf(id), ref)
 	if errors.Is(err, blobs.ErrNotFound) && ctx.Err() == nil {
-		err = fmt.Errorf("the result of job %s is damaged or missing on the disk of coordinator %s, and %w: start the coordinators that are down, or restore %s from a backup", id.Short(), n.id.Name, blobs.ErrNotFound, store.Path(ref))
-		if j, _ := n.store.Jobs().Job(id); j.Kind.PostProcesses() {
-			err = fmt.Errorf("%w; or compute it anew at no cost in ε, with 'dploda sample --again' or 'dploda retrain --again'", err)
+		err = fmt.Errorf("the result of job %s is damaged or missing on the disk of coordinator %s, and %w: "+
+			"start the coordinators that are down, or restore %s from a backup",
+			id.Short(), a.id.Name, blobs.ErrNotFound, store.Path(ref))
+		if j, _ := a.store.Jobs().Job(id); j.Kind.PostProcesses() {
+			err = fmt.Errorf("%w; or compute it anew at no cost in ε, "+
+				"with 'dploda sample --again' or 'dploda retrain --again'", err)
 		}
 	}
 	if err != nil {

@@ -32,9 +32,9 @@ func TestALargeArchiveIsFetchedAndAdoptedInChunks(t *testing.T) {
 	if got, err := os.ReadFile(follower.Share("samples.npz")); !bytes.Equal(got, samples) {
 		t.Errorf("the follower has %d other bytes: %v", len(got), err)
 	}
-	j, _ := p.n.store.Jobs().Job(p.j.Job)
+	j, _ := p.store.Jobs().Job(p.j.Job)
 	f, _ := j.File(archiveName("sample"))
-	archive, err := p.n.File(t.Context(), j.Job, f)
+	archive, err := p.archives.File(t.Context(), j.Job, f)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +42,7 @@ func TestALargeArchiveIsFetchedAndAdoptedInChunks(t *testing.T) {
 	if n, err := io.Copy(hash, archive); err != nil || n != f.Size || !bytes.Equal(hash.Sum(nil), f.Hash[:]) {
 		t.Errorf("%d of %d bytes are fetched, with another hash: %v", n, f.Size, err)
 	}
-	store, _ := p.n.store.Replicas().Store(archivesOf(j.Job))
+	store, _ := p.store.Replicas().Store(archivesOf(j.Job))
 	if chunks, err := store.List(); len(chunks) != 3 {
 		t.Errorf("%d chunks: %v", len(chunks), err)
 	}

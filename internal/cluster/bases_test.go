@@ -28,7 +28,7 @@ func TestBasesAreKeptWhileAJobNeedsThem(t *testing.T) {
 }
 
 func testKeepsBase(t *testing.T, kind jobs.Kind, text string) {
-	n, _ := newNode(t)
+	n, _ := testNode(t)
 	ctx := t.Context()
 	base, err := pretrained.Open(testBase, "")
 	if err != nil {
@@ -37,13 +37,13 @@ func testKeepsBase(t *testing.T, kind jobs.Kind, text string) {
 	for k := range base.Pieces() {
 		b, err := base.Piece(k)
 		if err == nil {
-			err = n.PutBlob(ctx, b)
+			err = n.bases.PutBlob(ctx, b)
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := n.PutBlob(ctx, base.Encode()); err != nil {
+	if err := n.bases.PutBlob(ctx, base.Encode()); err != nil {
 		t.Fatal(err)
 	}
 	propose := func(entries ...jobs.Entry) {
@@ -57,7 +57,7 @@ func testKeepsBase(t *testing.T, kind jobs.Kind, text string) {
 	job := jobs.ID{1}
 	config := fmt.Sprintf(text, base.Hash().Name())
 	propose(jobs.Submit{Job: job, Name: "toy", Kind: kind, Public: true, Config: config, By: "op", Time: time.Now().Unix()})
-	folder, err := n.base(ctx, base.Hash().Name())
+	folder, err := n.bases.folder(ctx, base.Hash().Name())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +69,7 @@ func testKeepsBase(t *testing.T, kind jobs.Kind, text string) {
 		t.Helper()
 		then := time.Now().Add(-24 * time.Hour)
 		for _, dir := range []string{"bases", "base-folders"} {
-			err := filepath.WalkDir(filepath.Join(n.o.State, dir), func(path string, d os.DirEntry, err error) error {
+			err := filepath.WalkDir(filepath.Join(string(n.dir), dir), func(path string, d os.DirEntry, err error) error {
 				if err == nil && !strings.HasPrefix(d.Name(), ".") {
 					files++
 					err = os.Chtimes(path, then, then)
@@ -85,7 +85,7 @@ func testKeepsBase(t *testing.T, kind jobs.Kind, text string) {
 	before := there()
 	sweep := func() {
 		t.Helper()
-		if err := n.sweepBases(ctx); err != nil {
+		if err := n.bases.sweep(ctx); err != nil {
 			t.Fatal(err)
 		}
 	}

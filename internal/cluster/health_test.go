@@ -34,9 +34,9 @@ func probe(address, path string) (status int, text string) {
 // TestReadinessIsWhatACoordinatorNeeds takes one thing after the other away.
 func TestReadinessIsWhatACoordinatorNeeds(t *testing.T) {
 	t.Parallel()
-	n, _ := newNode(t)
+	n, _ := testNode(t)
 	h := admin.NewHealth()
-	n.checkReadiness(h)
+	n.admin.addChecks(h)
 	server, err := admin.Listen("127.0.0.1:0", h, admin.NewCoordinatorMetrics("v"))
 	if err != nil {
 		t.Fatal(err)
@@ -45,7 +45,7 @@ func TestReadinessIsWhatACoordinatorNeeds(t *testing.T) {
 	expect := func(parts ...string) {
 		t.Helper()
 		eventually(t, strings.Join(parts, ", "), func() bool {
-			if !n.raftTurns() || !n.diskTurns() {
+			if n.health.probeDisk(); !n.health.probeRaft() {
 				return false
 			}
 			status, text := probe(server.Addr(), "/readyz")
@@ -58,21 +58,21 @@ func TestReadinessIsWhatACoordinatorNeeds(t *testing.T) {
 		})
 	}
 	expect("ok")
-	if !n.busTurns() || !n.phaseTurns() {
+	if !n.bus.alive() || !n.admin.phaseAlive() {
 		t.Error("the bus or a phase that is not there does not turn")
 	}
 
-	state := n.o.State
-	n.o.State = filepath.Join(state, "gone")
+	state := string(n.dir)
+	n.health.dir = stateFolder(n.dir.path("gone"))
 	expect("disk: ", "cannot be written")
-	n.o.State = state
+	n.health.dir = n.dir
 	if err := diskReady(state, 1<<62); err == nil || !strings.Contains(err.Error(), "make room") {
 		t.Errorf("a disk without room: %v", err)
 	}
 	expect("ok")
 
 	n.health.commit += 1000 // as if so much had been committed at the last look
-	if n.raftTurns() {
+	if n.health.probeRaft() {
 		t.Error("a log that is not applied, and does not move, turns")
 	}
 	if _, text := probe(server.Addr(), "/readyz"); !strings.Contains(text, "log: ") {
@@ -80,9 +80,9 @@ func TestReadinessIsWhatACoordinatorNeeds(t *testing.T) {
 	}
 	expect("ok")
 
-	n.bus.Shutdown()
+	n.bus.server().Shutdown()
 	expect("bus: ")
-	if n.busTurns() {
+	if n.bus.alive() {
 		t.Error("a bus that has ended turns")
 	}
 }
@@ -134,7 +134,7 @@ func TestLivenessFindsAStalledLoop(t *testing.T) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		keepPinging(ctx, h, []turning{
+		keepProbing(ctx, h, []periodicProbe{
 			{"good", time.Minute, time.Millisecond, func() bool { return true }},
 			{"other", 50 * time.Millisecond, time.Millisecond, func() bool {
 				if hang.Load() {
@@ -218,7 +218,7 @@ func TestAMajorityThatTakesNothingIsTold(t *testing.T) {
 		if n == nil {
 			return false
 		}
-		h := &n.health
+		h := n.health
 		h.mu.Lock()
 		h.settled = 1 << 40 // as if it had written so much that the others lack
 		h.mu.Unlock()
@@ -233,7 +233,7 @@ func TestStatusWarnsOfAFollowersDisk(t *testing.T) {
 	s.eventually("the leader tells of a follower's disk", func() bool {
 		for _, n := range nodes {
 			if _, leads := n.store.Leads(); !leads {
-				full := diskReady(n.o.State, 1<<62)
+				full := diskReady(string(n.dir), 1<<62)
 				n.health.mu.Lock()
 				n.health.disk = full // as if the last probe had found it
 				n.health.mu.Unlock()

@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/internal/crew"
 	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/fleet/natsfleet"
+	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/process/safeguard"
 	"github.com/dploda/dploda/internal/runner/rundata"
@@ -33,7 +34,11 @@ const (
 // imageChecks find out which machines hold a job's images. Reading them outlasts a request, so
 // checks run in the background, one at a time, and clients poll.
 type imageChecks struct {
-	n     *node
+	*member
+	dir    stateFolder
+	data   inputs.Folders
+	fleets *fleets
+
 	queue chan api.ImageCheckRequest // of operators
 	own   chan api.ImageCheckRequest // of a leader, which must never wait behind a former leader's check
 
@@ -46,19 +51,19 @@ type imageResult struct {
 	ended time.Time
 }
 
-func newImageChecks(n *node) *imageChecks {
+func newImageChecks(m *member, dir stateFolder, data inputs.Folders, f *fleets) *imageChecks {
 	return &imageChecks{
-		n: n, results: map[api.ImageCheckRequest]imageResult{},
+		member: m, dir: dir, data: data, fleets: f, results: map[api.ImageCheckRequest]imageResult{},
 		queue: make(chan api.ImageCheckRequest, maxImageChecks), own: make(chan api.ImageCheckRequest, maxImageChecks),
 	}
 }
 
-// poll is for api.Options.CheckImages.
+// poll starts a check unless it is under way, and returns its state.
 func (c *imageChecks) poll(_ context.Context, q api.ImageCheckRequest) (api.ImageCheck, error) {
 	queue := c.own
 	if q.Key == (jobs.Hash{}) {
-		if _, leads := c.n.store.Leads(); !leads {
-			return api.ImageCheck{}, c.n.notLeader()
+		if !c.leads() {
+			return api.ImageCheck{}, c.notLeader()
 		}
 		queue = c.queue
 	}
@@ -83,7 +88,9 @@ func (c *imageChecks) serve(ctx context.Context) error {
 	return nil
 }
 
-func (c *imageChecks) drain(ctx context.Context, queue <-chan api.ImageCheckRequest, check func(api.ImageCheckRequest) api.ImageCheck) {
+func (c *imageChecks) drain(
+	ctx context.Context, queue <-chan api.ImageCheckRequest, check func(api.ImageCheckRequest) api.ImageCheck,
+) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -104,28 +111,32 @@ func challengeOf(q api.ImageCheckRequest, folder string) crew.Challenge {
 
 // checkHere reads this coordinator's images.
 func (c *imageChecks) checkHere(q api.ImageCheckRequest) (check api.ImageCheck) {
-	own := api.NodeImages{Name: c.n.id.Name, Role: string(certs.Coordinator), State: api.ImagesPresent}
+	own := api.NodeImages{Name: c.id.Name, Role: string(certs.Coordinator), State: api.ImagesPresent}
 	err := safeguard.Contain(func() error {
 		spec, err := challengeOf(q, "").Spec()
 		if err != nil {
 			return err
 		}
-		if own.Folder, err = c.n.o.Data.Locate(spec.Data, spec.Privacy.Domain, q.Data); err != nil {
+		if own.Folder, err = c.data.Locate(spec.Data, spec.Privacy.Domain, q.Data); err != nil {
 			return err
 		}
 		if err := unreadable(own.Folder); err != nil {
 			return err
 		}
-		check.Digest, err = rundata.ImageCheck{Spec: spec, Folder: own.Folder, State: c.n.o.State, Begun: q.Begun}.Digest(q.Key)
+		images := rundata.ImageCheck{Spec: spec, Folder: own.Folder, State: string(c.dir), Begun: q.Begun}
+		check.Digest, err = images.Digest(q.Key)
 		return err
 	})
 	switch {
 	case errors.Is(err, statedir.ErrSecondBudget):
-		own.State, own.Text = api.ImagesCharged, sentence(err)
+		own.State = api.ImagesCharged
+		own.Text = sentence(err)
 	case errors.As(err, new(*owner.Error)):
-		own.State, own.Text = api.ImagesUnusable, sentence(err)
+		own.State = api.ImagesUnusable
+		own.Text = sentence(err)
 	case err != nil:
-		own.State, own.Text = api.ImagesMissing, sentence(err)
+		own.State = api.ImagesMissing
+		own.Text = sentence(err)
 	}
 	check.Nodes = []api.NodeImages{own}
 	return check
@@ -142,15 +153,20 @@ func (c *imageChecks) checkAll(ctx context.Context, q api.ImageCheckRequest) (al
 			holders[a.Digest]++
 		}
 	}
-	reference := slices.MaxFunc(answers, func(a, b api.ImageCheck) int { return cmp.Compare(holders[a.Digest], holders[b.Digest]) })
+	reference := slices.MaxFunc(answers, func(a, b api.ImageCheck) int {
+		return cmp.Compare(holders[a.Digest], holders[b.Digest])
+	})
 	for _, a := range answers {
 		node := a.Nodes[0]
 		if node.State == api.ImagesPresent && a.Digest != reference.Digest {
-			node.State, node.Text = api.ImagesDifferent, "the images in "+node.Folder+", or their units, are not those of coordinator "+reference.Nodes[0].Name
+			node.State = api.ImagesDifferent
+			node.Text = "the images in " + node.Folder + ", or their units, are not those of coordinator " +
+				reference.Nodes[0].Name
 		}
 		all.Nodes = append(all.Nodes, node)
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, workerReadTime+10*time.Since(began), errors.New("it has not read them in time"))
+	timeout := workerReadTime + 10*time.Since(began)
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errors.New("it has not read them in time"))
 	defer cancel()
 	all.Nodes = append(all.Nodes, c.askWorkers(ctx, challengeOf(q, reference.Nodes[0].Folder), reference.Digest)...)
 	return all
@@ -158,13 +174,15 @@ func (c *imageChecks) checkAll(ctx context.Context, q api.ImageCheckRequest) (al
 
 // askCoordinators returns an answer with one node for each coordinator, this one's first.
 func (c *imageChecks) askCoordinators(ctx context.Context, q api.ImageCheckRequest) []api.ImageCheck {
-	others := slices.DeleteFunc(c.n.store.Node().Servers(), func(s replica.Server) bool { return s.ID == c.n.store.Node().ID() })
+	others := slices.DeleteFunc(c.store.Node().Servers(), func(s replica.Server) bool {
+		return s.ID == c.store.Node().ID()
+	})
 	answers := make([]api.ImageCheck, 1+len(others))
 	var asking sync.WaitGroup
 	for i, s := range others {
 		asking.Go(func() {
 			answer := &answers[1+i]
-			client, err := c.n.toLeader([]string{string(s.Address)})
+			client, err := c.client(string(s.Address))
 			if err == nil {
 				*answer, err = client.CheckImages(ctx, q)
 			}
@@ -172,7 +190,9 @@ func (c *imageChecks) askCoordinators(ctx context.Context, q api.ImageCheckReque
 				err = errors.New("its answer is not about one machine")
 			}
 			if err != nil {
-				answer.Nodes = []api.NodeImages{{Name: replica.Name(s.ID), Role: string(certs.Coordinator), State: api.ImagesUnknown, Text: sentence(err)}}
+				answer.Nodes = []api.NodeImages{{
+					Name: replica.Name(s.ID), Role: string(certs.Coordinator), State: api.ImagesUnknown, Text: sentence(err),
+				}}
 			}
 		})
 	}
@@ -183,7 +203,7 @@ func (c *imageChecks) askCoordinators(ctx context.Context, q api.ImageCheckReque
 
 // askWorkers challenges all workers. A zero digest means that no coordinator has images to compare with.
 func (c *imageChecks) askWorkers(ctx context.Context, challenge crew.Challenge, digest jobs.Hash) []api.NodeImages {
-	fleet := c.n.fleets.now()
+	fleet := c.fleets.now()
 	if fleet == nil {
 		return nil
 	}
@@ -204,7 +224,9 @@ func (c *imageChecks) askWorkers(ctx context.Context, challenge crew.Challenge, 
 	return nodes
 }
 
-func askWorker(ctx context.Context, fleet *natsfleet.Fleet, name string, challenge []byte, digest jobs.Hash) (state string, why error) {
+func askWorker(
+	ctx context.Context, fleet *natsfleet.Fleet, name string, challenge []byte, digest jobs.Hash,
+) (state string, why error) {
 	response, err := fleet.Inquire(ctx, name, challenge)
 	if err != nil {
 		return api.ImagesUnknown, err

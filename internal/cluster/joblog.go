@@ -17,14 +17,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/cluster/replica"
 	"github.com/dploda/dploda/internal/process/clock"
 )
-
-// Every coordinator writes a log of what it does for a job and sees of its workers. Whoever is
-// asked for the job's log reads those of all, and puts their lines into one order by their times.
 
 const (
 	logPiece = 1 << 20 // bytes of a coordinator's log that are read at once
@@ -37,22 +33,27 @@ const (
 	lastWords   = time.Second
 )
 
-// logPath is this coordinator's own log of a job.
-func (n *node) logPath(id jobs.ID) string { return filepath.Join(n.runFolder(id), "run.log") }
-
-// jobLog writes what belongs to a job into this coordinator's log and, once the job has a folder
-// here, into its own.
-func (n *node) jobLog(id jobs.ID) *slog.Logger {
-	if id == (jobs.ID{}) {
-		return n.log
-	}
-	return slog.New(slog.NewMultiHandler(n.log.Handler(), slog.NewTextHandler(growing(n.logPath(id)), nil)))
+// jobLogs writes and reads the logs of jobs. Every coordinator writes its own, and the one that is
+// asked merges those of all by their times.
+type jobLogs struct {
+	*member
+	dir stateFolder
 }
 
-// growing is the path of a file that others write to as well, if it is there.
-type growing string
+func (l *jobLogs) path(id jobs.ID) string { return filepath.Join(l.dir.run(id), "rul.log") }
 
-func (path growing) Write(b []byte) (int, error) {
+// logger returns a logger that writes to this coordinator's log and, once it has a folder here, to the job's.
+func (l *jobLogs) logger(id jobs.ID) *slog.Logger {
+	if id == (jobs.ID{}) {
+		return l.log
+	}
+	return slog.New(slog.NewMultiHandler(l.log.Handler(), slog.NewTextHandler(appendIfExists(l.path(id)), nil)))
+}
+
+// appendIfExists is a writer that appends to a file which others write too, and drops all while it is missing.
+type appendIfExists string
+
+func (path appendIfExists) Write(b []byte) (int, error) {
 	f, err := os.OpenFile(string(path), os.O_WRONLY|os.O_APPEND, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return len(b), nil
@@ -64,9 +65,9 @@ func (path growing) Write(b []byte) (int, error) {
 	return written, errors.Join(err, f.Close())
 }
 
-// ownLog returns whole lines of this coordinator's log of a job, from a byte on; none at its end.
-func (n *node) ownLog(id jobs.ID, from int64) ([]byte, error) {
-	f, err := os.Open(n.logPath(id))
+// readOwn returns whole lines of this coordinator's log of a job from an offset on, and none at its end.
+func (l *jobLogs) readOwn(id jobs.ID, from int64) ([]byte, error) {
+	f, err := os.Open(l.path(id))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -78,34 +79,34 @@ func (n *node) ownLog(id jobs.ID, from int64) ([]byte, error) {
 	return piece[:bytes.LastIndexByte(piece, '\n')+1], err
 }
 
-// Log reads a job's log by all coordinators.
-func (n *node) Log(ctx context.Context, id jobs.ID, follow bool) (io.ReadCloser, error) {
-	return &jobLogs{n: n, ctx: ctx, id: id, follow: follow, of: map[string]*ownLog{}}, nil
+// Log implements api.Cluster.
+func (l *jobLogs) Log(ctx context.Context, id jobs.ID, follow bool) (io.ReadCloser, error) {
+	return &mergedLog{jobLogs: l, ctx: ctx, id: id, follow: follow, of: map[string]*logCursor{}}, nil
 }
 
-// jobLogs are the logs of a job by all coordinators, as one.
-type jobLogs struct {
-	n      *node
+// mergedLog reads all coordinators' logs of a job as one.
+type mergedLog struct {
+	*jobLogs
 	ctx    context.Context
 	id     jobs.ID
 	follow bool
 
-	of    map[string]*ownLog // by the replicas' ids
-	later []logLine          // than what is still to be read elsewhere
-	lines bytes.Buffer       // that nobody has read yet
-	over  bool               // what is still to come are last words
+	of    map[string]*logCursor // by the replicas' ids
+	later []logLine             // held back until the other logs have been read as far
+	lines bytes.Buffer          // that nobody has read yet
+	over  bool                  // the job has ended; one more round follows
 	ended bool
 }
 
-// ownLog is how far one coordinator's log was read.
-type ownLog struct {
+// logCursor is how far one coordinator's log has been read.
+type logCursor struct {
 	read   int64
 	last   time.Time // of its last line
 	rests  time.Time // until when it is not asked, for want of an answer
 	failed string    // why
 }
 
-func (l *jobLogs) Read(b []byte) (int, error) {
+func (l *mergedLog) Read(b []byte) (int, error) {
 	for l.lines.Len() == 0 {
 		if l.ended {
 			return 0, io.EOF
@@ -117,17 +118,17 @@ func (l *jobLogs) Read(b []byte) (int, error) {
 	return l.lines.Read(b)
 }
 
-func (l *jobLogs) Close() error { return nil }
+func (l *mergedLog) Close() error { return nil }
 
-// next brings what has come since it was called last.
-func (l *jobLogs) next() error {
-	over := l.n.store.Jobs().Over(l.id)
+// next fetches the new lines, and releases those whose order is certain.
+func (l *mergedLog) next() error {
+	over := l.store.Jobs().Over(l.id)
 	came, until, more := l.gather()
 	came = append(l.later, came...)
 	slices.SortStableFunc(came, func(a, b logLine) int { return a.at.Compare(b.at) })
 	n := len(came)
 	if more {
-		n, _ = slices.BinarySearchFunc(came, until, func(line logLine, until time.Time) int { return line.at.Compare(until) })
+		n, _ = slices.BinarySearchFunc(came, until, func(line logLine, t time.Time) int { return line.at.Compare(t) })
 	}
 	for _, line := range came[:n] {
 		l.lines.WriteString(line.text + " coordinator=" + line.from + "\n")
@@ -154,14 +155,14 @@ type logLine struct {
 	from, text string
 }
 
-// gather reads on in all logs. more says that one has more than was read, of until at the earliest.
-func (l *jobLogs) gather() (came []logLine, until time.Time, more bool) {
+// gather reads on in all logs. If more is true, some log has unread lines, none of them before until.
+func (l *mergedLog) gather() (came []logLine, until time.Time, more bool) {
 	var mu sync.Mutex
 	var all sync.WaitGroup
-	for _, r := range l.n.store.Jobs().Replicas {
+	for _, r := range l.store.Jobs().Replicas {
 		own := l.of[r.Replica]
 		if own == nil {
-			own = &ownLog{}
+			own = &logCursor{}
 			l.of[r.Replica] = own
 		}
 		if time.Now().Before(own.rests) {
@@ -173,7 +174,8 @@ func (l *jobLogs) gather() (came []logLine, until time.Time, more bool) {
 			defer mu.Unlock()
 			came = append(came, lines...)
 			if !whole && (!more || own.last.Before(until)) {
-				until, more = own.last, true
+				until = own.last
+				more = true
 			}
 		})
 	}
@@ -182,8 +184,8 @@ func (l *jobLogs) gather() (came []logLine, until time.Time, more bool) {
 	return came, until, more
 }
 
-// readOn reads on in one coordinator's log, and says in its place why that cannot be.
-func (l *jobLogs) readOn(own *ownLog, r jobs.Announce) (lines []logLine, whole bool) {
+// readOn reads on in one coordinator's log. If that fails, it returns a line that says why.
+func (l *mergedLog) readOn(own *logCursor, r jobs.Announce) (lines []logLine, whole bool) {
 	name := replica.Name(raft.ServerID(r.Replica))
 	piece, err := l.ask(own, r)
 	if err != nil {
@@ -193,10 +195,12 @@ func (l *jobLogs) readOn(own *ownLog, r jobs.Announce) (lines []logLine, whole b
 		}
 		own.failed = err.Error()
 		var said bytes.Buffer
-		slog.New(slog.NewTextHandler(&said, nil)).Warn("what this coordinator has to say of the job is missing here", "cause", err)
+		slog.New(slog.NewTextHandler(&said, nil)).
+			Warn("what this coordinator has to say of the job is missing here", "cause", err)
 		return []logLine{{time.Now(), name, strings.TrimSuffix(said.String(), "\n")}}, true
 	}
-	own.read, own.failed = own.read+int64(len(piece)), ""
+	own.read += int64(len(piece))
+	own.failed = ""
 	for line := range strings.Lines(string(piece)) {
 		line = strings.TrimSuffix(line, "\n")
 		first, _, _ := strings.Cut(strings.TrimPrefix(line, "time="), " ")
@@ -208,11 +212,11 @@ func (l *jobLogs) readOn(own *ownLog, r jobs.Announce) (lines []logLine, whole b
 	return lines, len(piece) <= logPiece/2 // the rest may be one line
 }
 
-func (l *jobLogs) ask(own *ownLog, r jobs.Announce) ([]byte, error) {
-	if r.Replica == l.n.self.Replica {
-		return l.n.ownLog(l.id, own.read)
+func (l *mergedLog) ask(own *logCursor, r jobs.Announce) ([]byte, error) {
+	if r.Replica == l.self.Replica {
+		return l.readOwn(l.id, own.read)
 	}
-	c, err := api.NewClient(api.ClientOptions{Addresses: []string{r.Port}, HTTP: l.n.port.Client("")})
+	c, err := l.client(r.Port)
 	if err != nil {
 		return nil, err
 	}

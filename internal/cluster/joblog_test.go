@@ -26,7 +26,7 @@ func TestAJobHasOneLog(t *testing.T) {
 		want = append(want, line+" coordinator="+name)
 	}
 	for name, text := range logs {
-		path := nodes[name].logPath(id)
+		path := nodes[name].logs.path(id)
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -34,10 +34,10 @@ func TestAJobHasOneLog(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	nodes["c3"].jobLog(id).Warn("worker lost", "worker", "w1")
+	nodes["c3"].logs.logger(id).Warn("worker lost", "worker", "w1")
 	read := func(name string) []string {
 		t.Helper()
-		log, err := nodes[name].Log(t.Context(), id, true) // of a job that is over
+		log, err := nodes[name].logs.Log(t.Context(), id, true) // of a job that is over
 		if err != nil {
 			t.Fatal(err)
 		}

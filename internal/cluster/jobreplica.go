@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"log/slog"
 	"path"
 	"time"
 
@@ -16,7 +17,13 @@ import (
 
 // jobReplica is this coordinator as one of those that carry a job out. It implements crew.Replica.
 type jobReplica struct {
-	n        *node
+	store    *coordinator.Store
+	log      *slog.Logger
+	fleets   *fleets
+	archives *archives
+	attempt  *attempt
+	obstacle *obstacle
+
 	j        jobs.Job
 	ctx      context.Context
 	entered  func(stage string) // is told of each call of Once; may be nil
@@ -24,14 +31,14 @@ type jobReplica struct {
 	briefing briefing           // but for its job
 }
 
-func (r *jobReplica) Store() *coordinator.Store { return r.n.store }
+func (r *jobReplica) Store() *coordinator.Store { return r.store }
 func (r *jobReplica) RunID() [16]byte           { return r.j.Job }
 
 func (r *jobReplica) Agree(name string, make func() ([]byte, error)) ([]byte, error) {
-	return r.n.store.Agree(r.ctx, path.Join("jobs", r.j.Job.String(), path.Base(name)), func() ([]byte, error) {
+	return r.store.Agree(r.ctx, path.Join("jobs", r.j.Job.String(), path.Base(name)), func() ([]byte, error) {
 		content, err := make()
 		if err != nil {
-			r.n.attempt.ready() // the images and the base are there: what fails now would fail elsewhere, too
+			r.attempt.ready() // the images and the base are there: what fails now would fail elsewhere, too
 		}
 		return content, err
 	})
@@ -40,12 +47,12 @@ func (r *jobReplica) Agree(name string, make func() ([]byte, error)) ([]byte, er
 // Kind implements crew.Replica.
 func (r *jobReplica) Kind() (string, error) {
 	for {
-		workers := r.n.fleets.members()
+		workers := r.fleets.members()
 		if kind, settled := commonKind(workers, time.Now()); settled {
 			return kind, nil
 		}
-		term, _ := r.n.store.Leads()
-		if _, err := r.n.fleets.lobby(term); err != nil {
+		term, _ := r.store.Leads()
+		if _, err := r.fleets.lobby(term); err != nil {
 			return "", err
 		}
 		if err := clock.Sleep(r.ctx, firstRetry); err != nil {
@@ -56,35 +63,38 @@ func (r *jobReplica) Kind() (string, error) {
 
 // Fleet implements crew.Replica.
 func (r *jobReplica) Fleet(kinds []string, job []byte) func(term uint64) (fleet.Fleet, error) {
-	r.n.prepared()
+	r.prepared()
 	briefing := r.briefing
 	briefing.job = job
 	return func(term uint64) (fleet.Fleet, error) {
 		if term == 0 {
-			term, _ = r.n.store.Leads()
+			term, _ = r.store.Leads()
 		}
-		home, now := r.home, kinds
+		home := r.home
+		now := kinds
 		home.kinds = kinds
-		if last := r.n.store.ComputedOn(r.j.Job); !home.declared && !home.mixes && !home.fixed && len(last) == 1 {
+		if last := r.store.ComputedOn(r.j.Job); !home.declared && !home.mixes && !home.fixed && len(last) == 1 {
 			now = last // where the last leader has brought it
 		}
-		return r.n.fleets.of(term, jobKey(r.j.Job), home, now, briefing)
+		return r.fleets.of(term, jobKey(r.j.Job), home, now, briefing)
 	}
 }
 
 // Once implements crew.Replica.
-func (r *jobReplica) Once(ctx context.Context, folder *rundir.Folder, stage string, do func(context.Context) error) error {
-	r.n.prepared()
+func (r *jobReplica) Once(
+	ctx context.Context, folder *rundir.Folder, stage string, do func(context.Context) error,
+) error {
+	r.prepared()
 	if r.entered != nil {
 		r.entered(stage)
 	}
 	for again := firstRetry; ; again = min(2*again, tryAgain) {
-		changed := r.n.store.Watch()
-		j, _ := r.n.store.Jobs().Job(r.j.Job)
+		changed := r.store.Watch()
+		j, _ := r.store.Jobs().Job(r.j.Job)
 		if f, ok := j.File(blobName(stage)); ok {
 			return r.adopt(ctx, folder, stage, f)
 		}
-		if term, leads := r.n.store.Leads(); leads {
+		if term, leads := r.store.Leads(); leads {
 			err := r.lead(ctx, folder, stage, term, do)
 			if err == nil {
 				continue
@@ -92,7 +102,7 @@ func (r *jobReplica) Once(ctx context.Context, folder *rundir.Folder, stage stri
 			if !coordinator.MayHaveMoved(err) {
 				return err
 			}
-			r.n.log.Warn("this coordinator does not lead any more, or has no majority", "stage", stage, "cause", err)
+			r.log.Warn("this coordinator does not lead any more, or has no majority", "stage", stage, "cause", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -105,16 +115,18 @@ func (r *jobReplica) Once(ctx context.Context, folder *rundir.Folder, stage stri
 
 // lead carries the stage out here, while this replica leads, and publishes what
 // it wrote.
-func (r *jobReplica) lead(ctx context.Context, folder *rundir.Folder, stage string, term uint64, do func(context.Context) error) error {
-	if err := r.n.store.Barrier(); err != nil {
+func (r *jobReplica) lead(
+	ctx context.Context, folder *rundir.Folder, stage string, term uint64, do func(context.Context) error,
+) error {
+	if err := r.store.Barrier(); err != nil {
 		return err
 	}
-	j, _ := r.n.store.Jobs().Job(r.j.Job)
+	j, _ := r.store.Jobs().Job(r.j.Job)
 	if _, done := j.File(blobName(stage)); done {
 		return nil // the barrier told of it, and others may have adopted it
 	}
 	if !folder.Done(stage) {
-		work, stop := r.n.store.WhileLeading(ctx, term)
+		work, stop := r.store.WhileLeading(ctx, term)
 		err := do(work)
 		deposed := work.Err() != nil && ctx.Err() == nil
 		stop()
@@ -125,7 +137,7 @@ func (r *jobReplica) lead(ctx context.Context, folder *rundir.Folder, stage stri
 			return err
 		}
 	}
-	return r.publish(ctx, folder, stage, term)
+	return r.archives.publish(ctx, r.j.Job, folder, stage, term)
 }
 
 // adopt writes what the stage has written on the replica that led.
@@ -133,7 +145,7 @@ func (r *jobReplica) adopt(ctx context.Context, folder *rundir.Folder, stage str
 	if folder.Done(stage) || r.j.Kind.PostProcesses() { // which has no later stage
 		return nil
 	}
-	archive, err := r.n.archive(ctx, r.j.Job, stage, f)
+	archive, err := r.archives.read(ctx, r.j.Job, stage, f)
 	if err != nil {
 		return err
 	}
@@ -145,4 +157,15 @@ var _ crew.Verifier = (*jobReplica)(nil)
 // RequireProof implements crew.Verifier.
 func (r *jobReplica) RequireProof(challenge []byte, digest [32]byte) {
 	r.briefing.admission = &natsfleet.Admission{Challenge: challenge, Digest: digest}
+}
+
+var _ crew.Sharer = (*jobReplica)(nil)
+
+// ShareSampling implements crew.Sharer.
+func (r *jobReplica) ShareSampling(job []byte) { r.briefing.samplingJob = job }
+
+// prepared records that the job has its images and its base here.
+func (r *jobReplica) prepared() {
+	r.attempt.ready()
+	r.obstacle.clear()
 }

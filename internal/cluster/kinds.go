@@ -29,13 +29,13 @@ type home struct {
 	fixed    bool // they never take over
 }
 
-// homeOf is that of a run, but for its kinds.
+// homeOf returns a run's home, without its kinds.
 func homeOf(w config.Workers) home {
 	return home{declared: len(w.Kinds) > 0, mixes: len(w.Kinds) == 0 && !w.SingleKind, fixed: w.SingleKind}
 }
 
-// next is on which kinds a job goes on that is computed on now. It stays while workers of these
-// are there, but for the way home: from a processor to a GPU, and to what the config declares.
+// next returns the kinds on which a job goes on that is computed on now. It stays while such workers are
+// there, unless it can go home: from a processor to a GPU, or to the kinds that its config declares.
 func (h home) next(now []string, workers []natsfleet.Member, at time.Time) []string {
 	if h.mixes || h.fixed {
 		return now
@@ -63,17 +63,15 @@ func (h home) next(now []string, workers []natsfleet.Member, at time.Time) []str
 // after a job, have to come after the first of them.
 const gathering = 2 * time.Second
 
-// there reports whether a worker is: one that was refused asks again at such intervals, until it
-// is gone.
+// there reports whether a worker is present. One that was refused counts while it keeps asking.
 func there(m natsfleet.Member, now time.Time) bool {
 	return m.Why == "" || now.Sub(m.Asked) < refusedRetry+joinTime
 }
 
-// commonKind is what a job that names no kind of device begins on. Of the kinds that the
-// workers offer which are there, that is a GPU's; else the best in bfloat16 that all offer; else
-// one in float32, so that no worker is idle for the others' speed. Among equals it is the one that
-// most offer, then the newest.
-// It is empty while none is there, and not settled while others may be about to come.
+// commonKind returns the kind that a job begins on if its config names none. Of the kinds that the present
+// workers offer, it prefers a GPU, then the best in bfloat16 that all offer, then float32, which leaves no
+// worker idle. Ties go to the kind that most offer, then to the newest. It returns "" if no worker is
+// present, and is not settled while more may be about to come.
 func commonKind(workers []natsfleet.Member, now time.Time) (best string, settled bool) {
 	var kinds []string
 	count, all := map[string]int{}, 0
@@ -133,8 +131,7 @@ type place struct {
 	moved    time.Time // when others took over
 }
 
-// first is on which kinds the job begins: those of the workers that have waited for it, if its own
-// have none there.
+// first returns the kinds on which the job begins: those of the waiting workers, if none offers its own.
 func (p *place) first(waiting []natsfleet.Member, at time.Time) []string {
 	if _, settled := commonKind(waiting, at); !settled {
 		return p.now
@@ -142,7 +139,7 @@ func (p *place) first(waiting []natsfleet.Member, at time.Time) []string {
 	return p.home.next(p.now, waiting, at)
 }
 
-// due is on which kinds the job is to be computed at this time.
+// due returns the kinds on which the job should be computed at this time.
 func (p *place) due(workers []natsfleet.Member, at time.Time) []string {
 	own := func(m natsfleet.Member) bool { return offers(m, p.now) }
 	goesOn := slices.ContainsFunc(workers, func(m natsfleet.Member) bool { return own(m) && m.Ready })

@@ -445,9 +445,9 @@ func TestWorkersThatCouldTakeOverReachTheLeader(t *testing.T) {
 	j := s.submitWorkers(jobs.ID{1}, s.images(20), absolute(t, testBase), 200, onGPUs)
 	s.eventually("the GPU computes", func() bool { return s.arithmetics(j.Job)[gpuKind] })
 	gpu.stop()
-	s.eventually("the GPU is gone", func() bool { return !n.reachedByWorkers() })
+	s.eventually("the GPU is gone", func() bool { return !n.fleets.inTouch() })
 	s.pretender("w2", choice.Current().Kind())
-	s.eventually("the processor is in touch", n.reachedByWorkers)
+	s.eventually("the processor is in touch", n.fleets.inTouch)
 	if text := s.workerText("w2"); !strings.Contains(text, "this run computes on "+gpuKind) {
 		t.Errorf("it is %s", text)
 	}
@@ -457,7 +457,7 @@ func TestWorkersThatCouldTakeOverReachTheLeader(t *testing.T) {
 	n.fleets.move(time.Now())
 	closed := n.fleets.current == nil
 	n.fleets.mu.Unlock()
-	if !n.reachedByWorkers() || !closed {
+	if !n.fleets.inTouch() || !closed {
 		t.Errorf("others took over: %t, and are not waited for", closed)
 	}
 }

@@ -64,7 +64,7 @@ func TestWorkersLearnWhereCoordinatorsAre(t *testing.T) {
 		stop := known.learn(t.Context(), client, time.Millisecond)
 		time.Sleep(50 * time.Millisecond)
 		stop()
-		return slices.Contains(known.urls, busURL(o.Bus)) && len(known.urls) == 2
+		return slices.Contains(known.urls, "tls://"+o.Bus) && len(known.urls) == 2
 	})
 	second, err := api.NewClient(api.ClientOptions{Addresses: []string{o.Listen}, HTTP: h})
 	if err != nil {

@@ -139,7 +139,7 @@ func TestTheSitesNATSEndsAndComesBack(t *testing.T) {
 		status, text := probe(address, "/readyz")
 		return status == http.StatusServiceUnavailable && strings.Contains(text, "bus: ")
 	})
-	if !lead.busTurns() {
+	if !lead.bus.alive() {
 		t.Error("the process would be restarted for a server that is not its own")
 	}
 	o.Port = port

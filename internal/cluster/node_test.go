@@ -27,8 +27,8 @@ import (
 
 const testPatience = 30 * time.Second
 
-// newNode is a coordinator that is a cluster of one, without its loops.
-func newNode(t *testing.T) (*node, *certs.Authority) {
+// testNode is a coordinator that is a cluster of one, without its loops.
+func testNode(t *testing.T) (*node, *certs.Authority) {
 	t.Helper()
 	authority, err := certs.NewAuthority()
 	if err != nil {
@@ -38,25 +38,24 @@ func newNode(t *testing.T) (*node, *certs.Authority) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &node{o: CoordinatorOptions{State: t.TempDir(), Bus: "127.0.0.1:0"}, log: slog.New(slog.DiscardHandler), id: id}
-	if n.port, err = peer.Listen(peer.Options{Listen: "127.0.0.1:0", Identity: id}); err != nil {
+	o := CoordinatorOptions{State: t.TempDir(), Bus: "127.0.0.1:0"}
+	m := &member{id: id, log: slog.New(slog.DiscardHandler)}
+	if m.port, err = peer.Listen(peer.Options{Listen: "127.0.0.1:0", Identity: id}); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { n.port.Close() })
-	if n.store, err = coordinator.OpenReplica(n.o.State, n.log, coordinator.Cluster{Name: "c1", Port: n.port, Init: true}); err != nil {
+	t.Cleanup(func() { m.port.Close() })
+	if m.store, err = coordinator.OpenReplica(o.State, m.log, coordinator.Cluster{Name: "c1", Port: m.port, Init: true}); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { n.store.Close() })
-	if err := n.store.Node().Lead(testPatience); err != nil {
+	t.Cleanup(func() { m.store.Close() })
+	if err := m.store.Node().Lead(testPatience); err != nil {
 		t.Fatal(err)
 	}
-	server, err := bus.Start(bus.Options{Run: id.Cluster, Identity: id, Listen: n.o.Bus, Logger: n.log, Alarm: n.alarm})
-	if err != nil {
+	n := newNode(m, o, nil)
+	if err := n.bus.start(); err != nil {
 		t.Fatal(err)
 	}
-	n.bus = server
-	t.Cleanup(server.Shutdown)
-	n.fleets = &fleets{node: n}
+	t.Cleanup(n.bus.server().Shutdown)
 	t.Cleanup(n.fleets.close)
 	return n, authority
 }
@@ -74,13 +73,13 @@ func eventually(t *testing.T, what string, ok func() bool) {
 // before it: they may not dial it.
 func TestJoiningEndsWithAllThatCameBefore(t *testing.T) {
 	t.Parallel()
-	n, _ := newNode(t)
+	n, _ := testNode(t)
 	before := jobs.Announce{Replica: "c0-1", Port: "127.0.0.1:1", Bus: "127.0.0.1:2", Routes: "127.0.0.1:3"}
 	if _, err := n.store.ProposeJob(before); err != nil {
 		t.Fatal(err)
 	}
 	n.self = jobs.Announce{Replica: string(n.store.Node().ID()), Port: "127.0.0.1:4", Bus: "127.0.0.1:5", Routes: "127.0.0.1:6"}
-	if err := n.join(t.Context()); err != nil {
+	if err := n.membership.join(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if known := n.store.Jobs().Replicas; !slices.Equal(known, []jobs.Announce{before, n.self}) {
@@ -92,12 +91,12 @@ func TestJoiningEndsWithAllThatCameBefore(t *testing.T) {
 // coordinator that starts later, too, until it is let in again.
 func TestEvictedWorkersStayOut(t *testing.T) {
 	t.Parallel()
-	n, authority := newNode(t)
+	n, authority := testNode(t)
 	id, err := authority.Issue("w1", certs.Worker)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, port, _ := net.SplitHostPort(strings.TrimPrefix(n.bus.(*bus.Server).URL(), "nats://"))
+	_, port, _ := net.SplitHostPort(strings.TrimPrefix(n.bus.server().(*bus.Server).URL(), "nats://"))
 	credentials := bus.Credentials{URLs: []string{"tls://127.0.0.1:" + port}, Run: id.Cluster, Identity: id}
 	dial := func() *bus.Conn {
 		c, err := credentials.Dial("data 1")
@@ -111,7 +110,7 @@ func TestEvictedWorkersStayOut(t *testing.T) {
 		ctx, cancel := context.WithCancel(context.Background())
 		var group sync.WaitGroup
 		group.Go(func() {
-			if err := n.keepOut(ctx, n.bus); err != nil {
+			if err := n.bus.enforceAccess(ctx, n.bus.server()); err != nil {
 				t.Error(err)
 			}
 		})
@@ -137,7 +136,7 @@ func TestEvictedWorkersStayOut(t *testing.T) {
 		t.Error("it connects again")
 	}
 	stop()
-	if err := n.bus.LetIn("w1"); err != nil { // as a server that starts anew knows nothing
+	if err := n.bus.server().LetIn("w1"); err != nil { // as a server that starts anew knows nothing
 		t.Fatal(err)
 	}
 	stop = loop()
@@ -153,8 +152,8 @@ func TestEvictedWorkersStayOut(t *testing.T) {
 // What a worker did that it may not is recorded, so that it stays out.
 func TestAlarmsAreRecorded(t *testing.T) {
 	t.Parallel()
-	n, _ := newNode(t)
-	n.alarm("w9", "Publish Violation - \x00 Subject \"x\"\n")
+	n, _ := testNode(t)
+	n.gate.alarm("w9", "Publish Violation - \x00 Subject \"x\"\n")
 	if reason := n.store.Jobs().Evicted["w9"]; reason != `Publish Violation - Subject "x"` {
 		t.Errorf("the reason is %q", reason)
 	}
@@ -178,7 +177,7 @@ func TestEveryErrorIsASentence(t *testing.T) {
 // has stopped it and that it was started again. It takes part then.
 func TestAJobThatWasStoppedAndStartedAgainIsCarriedOut(t *testing.T) {
 	t.Parallel()
-	n, _ := newNode(t)
+	n, _ := testNode(t)
 	job := jobs.ID{1}
 	for _, e := range []jobs.Entry{
 		jobs.Submit{Job: job, Name: "toy", Kind: jobs.Run, Config: "toy", By: "op", Time: time.Now().Unix()},
@@ -191,7 +190,7 @@ func TestAJobThatWasStoppedAndStartedAgainIsCarriedOut(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
-	if n.finish(ctx, job, jobs.Stopped, "by this one"); ctx.Err() != nil {
+	if n.endJob(ctx, job, jobs.Stopped, "by this one"); ctx.Err() != nil {
 		t.Error("it waits for the job's end")
 	}
 }
@@ -199,14 +198,14 @@ func TestAJobThatWasStoppedAndStartedAgainIsCarriedOut(t *testing.T) {
 // What no waiting makes possible is refused at once, with the way that there is.
 func TestChangesOfReplicasAreRefused(t *testing.T) {
 	t.Parallel()
-	n, _ := newNode(t)
+	n, _ := testNode(t)
 	self := string(n.store.Node().ID())
 	for want, err := range map[string]error{
-		"that of coordinator c1 is " + self: n.RemoveReplica(t.Context(), "c1"),
-		"is " + self:                        n.TransferLeadership(t.Context(), "c1"),
-		"there is no replica c7-01234567":   n.RemoveReplica(t.Context(), "c7-01234567"),
-		"is the only one":                   n.RemoveReplica(t.Context(), self),
-		"no other replica":                  n.TransferLeadership(t.Context(), ""),
+		"that of coordinator c1 is " + self: n.membership.RemoveReplica(t.Context(), "c1"),
+		"is " + self:                        n.membership.TransferLeadership(t.Context(), "c1"),
+		"there is no replica c7-01234567":   n.membership.RemoveReplica(t.Context(), "c7-01234567"),
+		"is the only one":                   n.membership.RemoveReplica(t.Context(), self),
+		"no other replica":                  n.membership.TransferLeadership(t.Context(), ""),
 	} {
 		if !errors.As(err, new(api.Refused)) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%T %v; want a refusal with %q", err, err, want)
@@ -214,11 +213,11 @@ func TestChangesOfReplicasAreRefused(t *testing.T) {
 	}
 	// One that the log lost, and the state has not heard of it.
 	gone := jobs.Announce{Replica: "c2-01234567", Port: "127.0.0.1:1", Bus: "127.0.0.1:2", Routes: "127.0.0.1:3"}
-	if err := errors.Join(n.Propose(t.Context(), gone), n.RemoveReplica(t.Context(), gone.Replica)); err != nil || len(n.store.Jobs().Replicas) > 0 {
+	if err := errors.Join(n.controls.Propose(t.Context(), gone), n.membership.RemoveReplica(t.Context(), gone.Replica)); err != nil || len(n.store.Jobs().Replicas) > 0 {
 		t.Errorf("%v, and %+v stay", err, n.store.Jobs().Replicas)
 	}
 	// Its machine starts again: what is left of its log does not say that it was removed.
-	err := n.AddReplica(t.Context(), api.NewReplica{ID: gone.Replica, Name: "c2", Address: gone.Port, Bus: gone.Bus, Routes: gone.Routes})
+	err := n.membership.AddReplica(t.Context(), api.NewReplica{ID: gone.Replica, Name: "c2", Address: gone.Port, Bus: gone.Bus, Routes: gone.Routes})
 	if !errors.As(err, new(api.Refused)) || !strings.Contains(err.Error(), "with a new --state folder") {
 		t.Errorf("a removed replica asks to join: %v", err)
 	}
@@ -227,7 +226,7 @@ func TestChangesOfReplicasAreRefused(t *testing.T) {
 // Only who leads speaks to workers, and in its own term: they obey the highest.
 func TestFleetsAreOfTheTermThatOneLeads(t *testing.T) {
 	t.Parallel()
-	n, _ := newNode(t)
+	n, _ := testNode(t)
 	term, _ := n.store.Leads()
 	for _, other := range []uint64{term - 1, term + 1} {
 		if _, err := n.fleets.lobby(other); !errors.Is(err, coordinator.ErrDeposed) {
@@ -242,7 +241,7 @@ func TestFleetsAreOfTheTermThatOneLeads(t *testing.T) {
 // A stopping coordinator still leads, and its loops still run, when it closes its fleet.
 func TestNoFleetOpensAfterClose(t *testing.T) {
 	t.Parallel()
-	n, _ := newNode(t)
+	n, _ := testNode(t)
 	term, _ := n.store.Leads()
 	n.fleets.close()
 	if _, err := n.fleets.lobby(term); !errors.Is(err, coordinator.ErrDeposed) || n.fleets.now() != nil {
@@ -260,7 +259,7 @@ func (f onLog) Write(p []byte) (int, error) {
 
 func TestABusRestartedDuringShutdownIsStopped(t *testing.T) {
 	t.Parallel()
-	n, _ := newNode(t)
+	n, _ := testNode(t)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	n.log = slog.New(slog.NewTextHandler(onLog(func(line string) {
@@ -268,12 +267,12 @@ func TestABusRestartedDuringShutdownIsStopped(t *testing.T) {
 			stop()
 		}
 	}), nil))
-	n.server().Shutdown()
-	if err := n.serveBus(ctx); err != nil {
+	n.bus.server().Shutdown()
+	if err := n.bus.serve(ctx); err != nil {
 		t.Fatal(err)
 	}
-	defer n.server().Shutdown()
-	if !hasEnded(n.server()) {
+	defer n.bus.server().Shutdown()
+	if !hasEnded(n.bus.server()) {
 		t.Error("the bus outlives its coordinator")
 	}
 }
@@ -281,7 +280,12 @@ func TestABusRestartedDuringShutdownIsStopped(t *testing.T) {
 // newJobReplica is a new node's part of a job, and its folder.
 func newJobReplica(t *testing.T) (*jobReplica, *rundir.Folder) {
 	t.Helper()
-	n, _ := newNode(t)
+	n, _ := testNode(t)
+	return beginJobOn(t, n)
+}
+
+func beginJobOn(t *testing.T, n *node) (*jobReplica, *rundir.Folder) {
+	t.Helper()
 	job := jobs.ID{1}
 	for _, e := range []jobs.Entry{
 		jobs.Submit{Job: job, Name: "toy", Kind: jobs.Run, Config: "toy", By: "op", Time: time.Now().Unix()},
@@ -296,7 +300,7 @@ func newJobReplica(t *testing.T) (*jobReplica, *rundir.Folder) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { folder.Close() })
-	return &jobReplica{n: n, j: jobs.Job{Submit: jobs.Submit{Job: job}}, ctx: t.Context()}, folder
+	return n.launcher.replica(t.Context(), jobs.Job{Submit: jobs.Submit{Job: job}}, home{}, nil), folder
 }
 
 // A stage that was done, but not published before the leadership moved, is
@@ -318,9 +322,9 @@ func TestAStageThatWasDoneBeforeIsPublishedWhole(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	j, _ := p.n.store.Jobs().Job(p.j.Job)
+	j, _ := p.store.Jobs().Job(p.j.Job)
 	f, _ := j.File(blobName("sample"))
-	archive, err := p.n.archive(context.Background(), p.j.Job, "sample", f)
+	archive, err := p.archives.read(context.Background(), p.j.Job, "sample", f)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -377,7 +381,7 @@ func TestAJobLeavesNoCopyOfTheLedger(t *testing.T) {
 // TestLogSaysWhoLeads: once a term.
 func TestLogSaysWhoLeads(t *testing.T) {
 	t.Parallel()
-	n, _ := newNode(t)
+	n, _ := testNode(t)
 	said := &logs{}
 	n.log = slog.New(slog.NewTextHandler(said, nil))
 	var watching sync.WaitGroup
@@ -392,10 +396,10 @@ func TestLogSaysWhoLeads(t *testing.T) {
 // them, or it would think that none reaches it. Once the job has asked for them they are its own.
 func TestWorkersWaitWhileAJobReadsItsImages(t *testing.T) {
 	t.Parallel()
-	n, _ := newNode(t)
+	n, _ := testNode(t)
 	job := jobs.ID{1}
 	submit := jobs.Submit{Job: job, Name: "toy", Kind: jobs.Run, Config: "name: toy", By: "op", Time: time.Now().Unix()}
-	if err := errors.Join(n.Propose(t.Context(), submit), n.Propose(t.Context(), jobs.Begin{Job: job, Run: job})); err != nil {
+	if err := errors.Join(n.controls.Propose(t.Context(), submit), n.controls.Propose(t.Context(), jobs.Begin{Job: job, Run: job})); err != nil {
 		t.Fatal(err)
 	}
 	var watching sync.WaitGroup
@@ -415,7 +419,7 @@ func TestWorkersWaitWhileAJobReadsItsImages(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, worker := range []string{"w1", "w2", "w3"} { // any change
-		if err := n.Propose(t.Context(), jobs.Evict{Worker: worker, Reason: "test"}); err != nil {
+		if err := n.controls.Propose(t.Context(), jobs.Evict{Worker: worker, Reason: "test"}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(20 * time.Millisecond)

@@ -15,80 +15,76 @@ import (
 )
 
 const (
-	memberLook = time.Second
-	// One that hears of no leader for so long asks the others whether it is still one of them.
-	unledTime     = 3 * time.Second
-	statusRequest = 5 * time.Second
+	membershipEvery = time.Second
+	// noLeaderTime is how long a coordinator hears of no leader before it asks whether it is still a member.
+	noLeaderTime = 3 * time.Second
 )
 
-// watchMembership finds out whether the cluster goes on without this coordinator: it was removed, or
-// another one has its place. Raft does not tell whom it leaves out.
-func (n *node) watchMembership(ctx context.Context) error {
+// watch finds out whether this coordinator was removed or replaced, which raft does not tell it.
+func (m *membership) watch(ctx context.Context) error {
 	led := time.Now()
-	for clock.Sleep(ctx, memberLook) == nil {
-		member := n.logged(n.self.Replica) != ""
-		if member && n.follows() {
+	for clock.Sleep(ctx, membershipEvery) == nil {
+		configured := m.raftAddress(m.self.Replica) != ""
+		if configured && m.knowsLeader() {
 			led = time.Now()
-			n.outside.Store(nil)
+			m.outside.Store(nil)
 			continue
 		}
-		if member && time.Since(led) < unledTime {
+		if configured && time.Since(led) < noLeaderTime {
 			continue
 		}
-		others, known := n.membersByOthers(ctx)
-		switch out := n.outside.Load() != nil; {
-		case !known: // nobody leads, or nobody is reached: what it knows is all there is
-		case slices.ContainsFunc(others, func(r api.Replica) bool { return r.ID == n.self.Replica }):
-			n.outside.Store(nil)
-		case !out && n.store.Node().Knows([]string{n.self.Replica}): // else it has not joined yet
-			err := n.leftOut(others)
-			n.log.Error("this coordinator is no part of the cluster any more, and refuses clients", "cause", err)
-			n.outside.Store(&err)
+		members, known := m.membersByLeader(ctx)
+		switch {
+		case !known:
+		case slices.ContainsFunc(members, func(r api.Replica) bool { return r.ID == m.self.Replica }):
+			m.outside.Store(nil)
+		case m.outside.Load() == nil && m.store.Node().Knows([]string{m.self.Replica}): // else it has not joined yet
+			err := m.explainLeftOut(members)
+			m.log.Error("this coordinator is no part of the cluster any more, and refuses clients", "cause", err)
+			m.outside.Store(&err)
 		}
 	}
 	return nil
 }
 
-// membersByOthers are the cluster's replicas by the word of one that leads.
-func (n *node) membersByOthers(ctx context.Context) (members []api.Replica, known bool) {
-	addresses := slices.Concat(n.others(), n.o.Join)
-	if len(addresses) == 0 {
-		return nil, false
-	}
-	c, err := n.toLeader(addresses)
-	if err != nil {
+// membersByLeader asks the others for the cluster's replicas. It reports false if no leader answers.
+func (m *membership) membersByLeader(ctx context.Context) (members []api.Replica, known bool) {
+	c, err := m.client(slices.Concat(m.otherAddresses(), m.seeds)...)
+	if err != nil { // it knows of no other
 		return nil, false
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusRequest)
 	defer cancel()
 	s, err := c.Status(ctx)
-	return s.Replicas, err == nil && s.Leader != "" && s.Leader == s.Replica && s.Cluster == n.id.Cluster
+	return s.Replicas, err == nil && s.Leader != "" && s.Leader == s.Replica && s.Cluster == m.id.Cluster
 }
 
-func (n *node) leftOut(members []api.Replica) error {
-	how, addresses := "was removed from the cluster", []string{}
+func (m *membership) explainLeftOut(members []api.Replica) error {
+	how := "was removed from the cluster"
+	var addresses []string
 	for _, r := range members {
 		addresses = append(addresses, r.Address)
-		if r.Name == n.id.Name {
+		if r.Name == m.id.Name {
 			how = "was replaced by another one of its name, at " + r.Address
 		}
 	}
-	return fmt.Errorf("coordinator %s %s, and what it knows is old: ask %s. It may be stopped, or started with a new --state to join anew"+replica.InMachineFolder, n.id.Name, how, strings.Join(addresses, ","))
+	return fmt.Errorf("coordinator %s %s, and what it knows is old: ask %s. "+
+		"It may be stopped, or started with a new --state to join anew"+replica.InMachineFolder,
+		m.id.Name, how, strings.Join(addresses, ","))
 }
 
-// outsider is why this coordinator is no part of the cluster any more; nil if it is one.
-func (n *node) outsider() error {
-	if err := n.outside.Load(); err != nil {
+// checkMember returns an error once the cluster goes on without this coordinator.
+func (m *membership) checkMember() error {
+	if err := m.outside.Load(); err != nil {
 		return *err
 	}
 	return nil
 }
 
-// inside lets requests through while this coordinator is part of the cluster. Clients take the answer
-// for a failure that may pass, and ask the next one.
-func (n *node) inside(next http.Handler) http.Handler {
+// refuseIfOutside answers 503 while this coordinator is no member, so that clients ask the next one.
+func (m *membership) refuseIfOutside(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		err := n.outsider()
+		err := m.checkMember()
 		if err == nil {
 			next.ServeHTTP(w, r)
 			return

@@ -20,7 +20,7 @@ import (
 // that is complete its report.
 func TestPagesOfAClusterAndItsJobs(t *testing.T) {
 	t.Parallel()
-	n, _ := newNode(t)
+	n, _ := testNode(t)
 	const text = "name: %s\ndata: {kind: drawn-private, public: true, train_images: 60, nominal_size: 60000}\nbase: builtin:demo\nprivacy: {epsilon: 8, delta: 1e-5}\n"
 	propose := func(entries ...jobs.Entry) {
 		t.Helper()
@@ -32,7 +32,7 @@ func TestPagesOfAClusterAndItsJobs(t *testing.T) {
 	}
 	write := func(id jobs.ID, name, content string) {
 		t.Helper()
-		path := filepath.Join(n.runFolder(id), name)
+		path := filepath.Join(n.dir.run(id), name)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(content), 0o600)); err != nil {
 			t.Fatal(err)
 		}
@@ -55,10 +55,10 @@ func TestPagesOfAClusterAndItsJobs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.watch(jobs.Job{Submit: jobs.Submit{Job: ids[2]}}, page.TrackRun(spec, n.runFolder(ids[2]), false)).
+	n.launcher.observe(jobs.Job{Submit: jobs.Submit{Job: ids[2]}}, page.TrackRun(spec, n.dir.run(ids[2]), false)).
 		Progress(watch.Progress{Stage: "finetune", Done: 1, Total: 40, Unit: "steps"})
 
-	pages := newPages(n).steady
+	pages := page.NewSteady(n.pages.render)
 	for path, wants := range map[string][]string{
 		"":               {"now", "state running", "ε 2.50 <small>of 8", "1 <small>of 40 steps", "good", "60 synthetic images", "bad", "later", "number 1", "no worker is ready", "<b>c1</b> leader", `href="jobs/a0010000"`},
 		"jobs/a0010000":  {"the report"},

@@ -18,21 +18,19 @@ import (
 )
 
 // sample carries out a sampling or a retraining.
-func (n *node) sample(ctx context.Context, j jobs.Job) (string, error) {
+func (l *launcher) sample(ctx context.Context, j jobs.Job) (string, error) {
 	spec, err := config.ParseSampleJob(j.Config)
 	if err != nil {
 		return "", err
 	}
-	n.minimum.Store(1)
-	defer n.minimum.Store(0)
-	obs := n.watch(j, page.TrackSampling(j.Name, n.runFolder(j.Job)))
-	defer n.watch(j, nil)
+	obs := l.observe(j, page.TrackSampling(j.Name, l.dir.run(j.Job)))
 	job := runner.SampleJob{
-		Spec: spec, Retrain: j.Kind == jobs.Retrain, Out: n.runFolder(j.Job), Drawn: obs.page.Drawn, Training: func() { obs.enter("classifier") },
-		Sampled: func(share string, planned int) error { return writeSummary(obs.page, share, planned) },
-		Replica: &jobReplica{n: n, j: j, ctx: ctx, entered: obs.enter, home: home{mixes: spec.Kind == "", fixed: spec.Kind != ""}},
+		Spec: spec, Retrain: j.Kind == jobs.Retrain, Out: l.dir.run(j.Job), Drawn: obs.page.Drawn,
+		Training: func() { obs.enter("classifier") },
+		Sampled:  func(share string, planned int) error { return writeSummary(obs.page, share, planned) },
+		Replica:  l.replica(ctx, j, home{mixes: spec.Kind == "", fixed: spec.Kind != ""}, obs),
 	}
-	if err := n.gatherInputs(ctx, j.Job, &job); err != nil {
+	if err := l.gatherInputs(ctx, j.Job, &job); err != nil {
 		return "", err
 	}
 	if err := job.Run(ctx, obs); err != nil {
@@ -42,9 +40,9 @@ func (n *node) sample(ctx context.Context, j jobs.Job) (string, error) {
 	if job.Retrain {
 		text = "the classifier is trained"
 	}
-	if s, _ := n.summary(ctx, j.Job); s.Text != "" { // whoever fetches the job hears of damage
+	if s, _ := l.archives.summary(ctx, j.Job); s.Text != "" { // whoever fetches the job hears of damage
 		text += " (" + s.Text + ")"
-	} else if n.endedEarly(j.Job) {
+	} else if endedEarly(l.store.Jobs(), j.Job) {
 		text += " (ended early)"
 	}
 	return text + ", at no cost in ε", nil
@@ -52,7 +50,7 @@ func (n *node) sample(ctx context.Context, j jobs.Job) (string, error) {
 
 // checkSampling refuses options that do not fit the job which they sample from, before they wait in the queue.
 // The client has checked those of an uploaded model.
-func (n *node) checkSampling(job jobs.Submit) error {
+func checkSampling(view jobs.View, job jobs.Submit) error {
 	if !job.Kind.PostProcesses() {
 		return nil
 	}
@@ -60,26 +58,27 @@ func (n *node) checkSampling(job jobs.Submit) error {
 	if err != nil || spec.Job == "" {
 		return err
 	}
-	_, run, err := n.sourceOf(spec)
+	_, run, err := sourceOf(view, spec)
 	if err != nil {
 		return err
 	}
 	return sampling.JobOptions(spec).Check(run)
 }
 
-func (n *node) sourceOf(spec *config.SampleJob) (jobs.Job, *config.RunSpec, error) {
-	source, err := n.store.Jobs().CompleteRun(spec.Job)
+func sourceOf(view jobs.View, spec *config.SampleJob) (jobs.Job, *config.RunSpec, error) {
+	source, err := view.CompleteRun(spec.Job)
 	if err != nil {
 		return source, nil, err
 	}
-	run, err := config.ParseRun("job "+source.Name, []byte(source.Config), nil)
+	run, err := runSpec(source)
 	return source, run, err
 }
 
 // gatherInputs brings the run's released files and its public models to this coordinator.
-func (n *node) gatherInputs(ctx context.Context, id jobs.ID, job *runner.SampleJob) (err error) {
-	spec, draws := job.Spec, !job.Retrain || job.Spec.Images != nil
-	job.Files.Run = filepath.Join(n.folder(id), rundir.PartsFolder, "source")
+func (l *launcher) gatherInputs(ctx context.Context, id jobs.ID, job *runner.SampleJob) (err error) {
+	spec := job.Spec
+	draws := !job.Retrain || spec.Images != nil
+	job.Files.Run = filepath.Join(l.dir.job(id), rundir.PartsFolder, "source")
 	if err := os.MkdirAll(job.Files.Run, 0o700); err != nil {
 		return err
 	}
@@ -90,22 +89,22 @@ func (n *node) gatherInputs(ctx context.Context, id jobs.ID, job *runner.SampleJ
 		return err
 	}
 	if spec.Job == "" {
-		err = n.readUpload(ctx, spec.Share, unpack)
+		err = l.readUpload(ctx, spec.Share, unpack)
 	} else {
-		err = n.readSource(ctx, spec, unpack)
+		err = l.readSource(ctx, spec, unpack)
 	}
 	if err != nil || !draws {
 		return err
 	}
-	if job.Files.Base, err = n.base(ctx, spec.Base); err != nil {
+	if job.Files.Base, err = l.bases.folder(ctx, spec.Base); err != nil {
 		return err
 	}
-	job.Files.Encoder, err = n.base(ctx, spec.Encoder)
+	job.Files.Encoder, err = l.bases.folder(ctx, spec.Encoder)
 	return err
 }
 
-func (n *node) readUpload(ctx context.Context, name string, read func(archive io.Reader) error) error {
-	folder, err := n.base(ctx, name)
+func (l *launcher) readUpload(ctx context.Context, name string, read func(archive io.Reader) error) error {
+	folder, err := l.bases.folder(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -118,18 +117,19 @@ func (n *node) readUpload(ctx context.Context, name string, read func(archive io
 }
 
 // readSource reads the archives of the job that spec names, and gives spec that job's base and encoder.
-func (n *node) readSource(ctx context.Context, spec *config.SampleJob, read func(archive io.Reader) error) error {
-	source, run, err := n.sourceOf(spec)
+func (l *launcher) readSource(ctx context.Context, spec *config.SampleJob, read func(archive io.Reader) error) error {
+	source, run, err := sourceOf(l.store.Jobs(), spec)
 	if err != nil {
 		return err
 	}
-	spec.Base, spec.Encoder = run.Base, run.Encoder()
+	spec.Base = run.Base
+	spec.Encoder = run.Encoder()
 	for _, stage := range source.Stages {
 		f, ok := source.File(blobName(stage))
 		if !ok {
 			continue
 		}
-		archive, err := n.archive(ctx, source.Job, stage, f)
+		archive, err := l.archives.read(ctx, source.Job, stage, f)
 		if err == nil {
 			err = read(archive)
 		}

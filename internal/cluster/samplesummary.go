@@ -38,14 +38,14 @@ func writeSummary(t *page.Tracker, share string, planned int) error {
 	return jsonfile.Write(filepath.Join(share, rundir.SummaryFile), sampleSummary{text, shown.Samples})
 }
 
-// summary is empty for a job that is unfinished, drew nothing or is of an earlier release.
-func (n *node) summary(ctx context.Context, id jobs.ID) (s sampleSummary, _ error) {
-	j, _ := n.store.Jobs().Job(id)
+// summary reads a sampling job's summary, which is empty if its archive has none.
+func (a *archives) summary(ctx context.Context, id jobs.ID) (s sampleSummary, _ error) {
+	j, _ := a.store.Jobs().Job(id)
 	f, ok := j.File(archiveName(rundir.StageSample))
 	if !ok {
 		return s, nil
 	}
-	archive, err := n.File(ctx, id, f)
+	archive, err := a.File(ctx, id, f)
 	if err != nil {
 		return s, err
 	}

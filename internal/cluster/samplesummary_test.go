@@ -35,10 +35,10 @@ func TestASamplingJobTellsTheTruthOfItsResult(t *testing.T) {
 
 	q := api.SubmitRequest{Job: jobs.ID{7}, Kind: jobs.Sample, Reuse: true, Config: fmt.Sprintf(`{"job": "%s", "n": 50000, "format": ["npz"]}`, run.Job)}
 	short := must(s.client.Submit(t.Context(), q))
-	s.eventually("it is ended early", func() bool { return n.finishSampling(t.Context(), short.Job) == nil })
+	s.eventually("it is ended early", func() bool { return n.controls.finishSampling(t.Context(), short.Job) == nil })
 	fetched := s.results(short)
 	drawn := must(results.ReadSampled(filepath.Join(fetched, results.SampledFile))).Sample.Images
-	shown := string(must(newPages(n).make("jobs/"+short.Job.String(), time.Now())))
+	shown := string(must(n.pages.render("jobs/"+short.Job.String(), time.Now())))
 	if !strings.Contains(shown, fmt.Sprintf("ended early, at %d of 50000 images", drawn)) || strings.Count(shown, "<img") != 2 || disk.Exists(fetched, rundir.SummaryFile) {
 		t.Errorf("the page of %d images: %s", drawn, shown)
 	}
@@ -59,9 +59,9 @@ func TestASamplingJobTellsTheTruthOfItsResult(t *testing.T) {
 			must(0, os.Truncate(store.Path(ref), 9))
 		}
 	}
-	_, halfway := io.ReadAll(must(n.archiveNow(t.Context(), short.Job, "long", long)))
-	_, next := n.archiveNow(t.Context(), short.Job, "long", long)
-	_, small := n.File(t.Context(), short.Job, jobs.File{Path: archiveName(rundir.StageSample)})
+	_, halfway := io.ReadAll(must(n.archives.readNow(t.Context(), short.Job, "long", long)))
+	_, next := n.archives.readNow(t.Context(), short.Job, "long", long)
+	_, small := n.archives.File(t.Context(), short.Job, jobs.File{Path: archiveName(rundir.StageSample)})
 	for _, err := range []error{halfway, next, small} {
 		if err == nil || !strings.Contains(err.Error(), "is damaged") || !strings.Contains(err.Error(), "--again") {
 			t.Errorf("a damaged result: %v", err)

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/cluster/jobs"
@@ -15,10 +14,7 @@ import (
 )
 
 // siteKeys implements api.SiteKeys.
-type siteKeys struct {
-	store  *coordinator.Store
-	change func(context.Context, func() error) error
-}
+type siteKeys struct{ *member }
 
 func (k siteKeys) SiteKey(ctx context.Context, run jobs.ID) (key api.SiteKey, err error) {
 	err = k.use(ctx, run, func(secret [32]byte) error {
@@ -42,11 +38,12 @@ func (k siteKeys) Withdrawal(ctx context.Context, s *config.Sites) (signed json.
 
 // use calls do with the secret of a run that is still being proposed.
 func (k siteKeys) use(ctx context.Context, run jobs.ID, do func(secret [32]byte) error) error {
-	return k.change(ctx, func() error {
+	return k.asLeader(ctx, func() error {
 		_, submitted := k.store.Jobs().Job(run)
 		_, admitted := k.store.View().Run(ledger.RunID(run))
 		if submitted || admitted || run == (jobs.ID{}) {
-			return api.Refused{Err: fmt.Errorf("the id %s is taken in this cluster, which can be a site of a run only once", run)}
+			return api.Refused{Err: fmt.Errorf("the id %s is taken in this cluster, "+
+				"which can be a site of a run only once", run)}
 		}
 		secret, err := k.store.JointSecret(ctx, run)
 		if err != nil {

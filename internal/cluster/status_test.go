@@ -40,22 +40,22 @@ func TestRosterNamesWhoIsLost(t *testing.T) {
 		}
 		return list
 	}
-	expect := func(r *roster, after time.Duration, listed []api.Worker, want string) {
+	expect := func(r *workerHistory, after time.Duration, listed []api.Worker, want string) {
 		t.Helper()
 		got := ""
-		for _, w := range r.lost(listed, begin.Add(after)) {
+		for _, w := range r.update(listed, begin.Add(after)) {
 			got += fmt.Sprintf("%s %s %.12s;", w.Name, w.Version, w.Cause)
 		}
 		if got != want {
 			t.Errorf("after %v: %q, want %q", after, got, want)
 		}
 	}
-	var leader, follower roster
+	var leader, follower workerHistory
 	expect(&leader, 0, append(ready("a", "b", "c"), api.Worker{Name: "old", State: api.WorkerRefused}), "")
 	leader.lose("a", "no heartbeat", begin)
 	expect(&leader, time.Second, nil, "a v1 no heartbeat;") // the others are between two jobs
 	now := begin.Add(2 * time.Second)
-	follower.copy(api.Status{Workers: ready("b", "c"), Lost: leader.lost(ready("b", "c"), now)}, now)
+	follower.copy(api.Status{Workers: ready("b", "c"), Lost: leader.update(ready("b", "c"), now)}, now)
 	expect(&follower, time.Minute, ready("c"), "b v1 it has not c;a v1 no heartbeat;")
 	expect(&follower, 2*time.Minute, ready("a", "c"), "b v1 it has not c;")
 	expect(&follower, 25*time.Hour, ready("a", "c"), "")

@@ -20,7 +20,7 @@ import (
 // although its certificate is valid. A token for any new name does not do that.
 func TestSupersededWorkersStayOut(t *testing.T) {
 	t.Parallel()
-	n, authority := newNode(t)
+	n, authority := testNode(t)
 	old, err := authority.Issue("w1", certs.Worker)
 	if err != nil {
 		t.Fatal(err)
@@ -29,7 +29,7 @@ func TestSupersededWorkersStayOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, port, _ := net.SplitHostPort(strings.TrimPrefix(n.bus.(*bus.Server).URL(), "nats://"))
+	_, port, _ := net.SplitHostPort(strings.TrimPrefix(n.bus.server().(*bus.Server).URL(), "nats://"))
 	dial := func(id *certs.Identity) (*bus.Conn, error) {
 		return bus.Credentials{URLs: []string{"tls://127.0.0.1:" + port}, Run: id.Cluster, Identity: id}.Dial("data 1")
 	}
@@ -38,12 +38,12 @@ func TestSupersededWorkersStayOut(t *testing.T) {
 	defer group.Wait()
 	defer cancel()
 	group.Go(func() {
-		if err := n.keepOut(ctx, n.server()); err != nil {
+		if err := n.bus.enforceAccess(ctx, n.bus.server()); err != nil {
 			t.Error(err)
 		}
 	})
 	group.Go(func() {
-		_ = n.port.Serve(api.NewHandler(api.Options{Cluster: n, From: peer.From, Refuse: n.superseded, Now: time.Now}))
+		_ = n.port.Serve(n.handler())
 	})
 	defer n.port.Close()
 	ask := func(id *certs.Identity) error {

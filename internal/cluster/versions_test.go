@@ -34,7 +34,7 @@ func TestNewJobsWaitUntilAllCoordinatorsAreUpgraded(t *testing.T) {
 	const refused = "coordinator c2 still runs dploda "
 	job := jobs.Submit{Job: jobs.ID{7}, Name: "toy", Kind: jobs.Run, Config: "toy", By: "op", Time: 1}
 	s.eventually("a new job is refused", func() bool {
-		err := first.Propose(t.Context(), job)
+		err := first.controls.Propose(t.Context(), job)
 		if err == nil {
 			t.Fatal("the job is taken")
 		}
@@ -62,9 +62,9 @@ func TestNewJobsWaitUntilAllCoordinatorsAreUpgraded(t *testing.T) {
 
 func TestANewClusterHasTheCurrentLogVersion(t *testing.T) {
 	t.Parallel()
-	n, _ := newNode(t)
+	n, _ := testNode(t)
 	n.self = jobs.Announce{Replica: string(n.store.Node().ID()), Port: "127.0.0.1:4", Bus: "127.0.0.1:5", Routes: "127.0.0.1:6"}
-	if err := n.join(t.Context()); err != nil || !n.store.LogIsCurrent() {
+	if err := n.membership.join(t.Context()); err != nil || !n.store.LogIsCurrent() {
 		t.Errorf("the log has version %d: %v", n.store.Jobs().LogVersion(), err)
 	}
 }

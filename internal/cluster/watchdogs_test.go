@@ -41,7 +41,9 @@ func threeCoordinators(t *testing.T) (*testSite, map[string]*node) {
 	for _, c := range []string{"c1", "c2", "c3"} {
 		s.coordinator(c, func(o *CoordinatorOptions) { o.opened = func(n *node) { started <- n } })
 		nodes[c] = <-started
-		s.eventually(c+" is there", func() bool { return s.status().Leader != "" && nodes[c].server() != nil && nodes[c].busRouted() == nil })
+		s.eventually(c+" is there", func() bool {
+			return s.status().Leader != "" && nodes[c].bus.server() != nil && nodes[c].bus.checkRoutes() == nil
+		})
 	}
 	return s, nodes
 }
@@ -52,7 +54,7 @@ func TestALeaderWhoseDiskHangsLetsAnotherLead(t *testing.T) {
 	s, nodes := threeCoordinators(t)
 	leader := s.leaderStatus().Leader
 	s.eventually("another leader", func() bool {
-		h := &nodes[leader].health
+		h := nodes[leader].health
 		h.mu.Lock()
 		h.probing, h.started = true, time.Now().Add(-2*hungTime) // as if the last probe had not ended
 		h.mu.Unlock()
@@ -77,12 +79,12 @@ func TestWorkersLeaveABusThatDoesNotReachTheLeader(t *testing.T) {
 		}
 	}
 	// A majority may be the two followers, while a route to the leader is still being dialled.
-	s.eventually("both reach the leader", func() bool { return nodes[followers[0]].leaderRouted() && nodes[followers[1]].leaderRouted() })
+	s.eventually("both reach the leader", func() bool { return nodes[followers[0]].bus.reachesLeader() && nodes[followers[1]].bus.reachesLeader() })
 	replace := func(n *node, to string) *deaf {
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		d := &deaf{Managed: n.bus, to: to}
-		n.bus = d
+		n.bus.mu.Lock()
+		defer n.bus.mu.Unlock()
+		d := &deaf{Managed: n.bus.current, to: to}
+		n.bus.current = d
 		return d
 	}
 	cutOff, well := replace(nodes[followers[0]], leader), replace(nodes[followers[1]], followers[0])

@@ -44,9 +44,9 @@ func TestABusThatEndsIsStartedAgain(t *testing.T) {
 				return st.Job != nil && st.Job.Stage == "finetune" && st.Job.Done > 0
 			})
 			leader := nodes[s.leaderStatus().Leader]
-			before := leader.server()
+			before := leader.bus.server()
 			before.Shutdown()
-			s.eventually("there is a bus again", func() bool { return leader.server() != before })
+			s.eventually("there is a bus again", func() bool { return leader.bus.server() != before })
 			s.complete(j.Job)
 			s.eventually("w1 is ready for the next job", func() bool { return s.workerText("w1") == "ready: " })
 		})
