@@ -35,8 +35,13 @@ func clusterFromEnvironment() []string {
 }
 
 func (f *clusterFlags) register(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&f.json, "json", false, "print JSON")
+	f.registerAddress(cmd)
+}
+
+// registerAddress adds --cluster and --identity.
+func (f *clusterFlags) registerAddress(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.StringSliceVar(&f.addresses, "cluster", clusterFromEnvironment(), "HOST:PORT of coordinators, one is enough (default $DPLODA_CLUSTER)")
 	flags.StringVar(&f.identity, "identity", os.Getenv("DPLODA_IDENTITY"), "folder of the operator's certificate and key (default $DPLODA_IDENTITY)")
 }

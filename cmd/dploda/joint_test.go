@@ -90,7 +90,10 @@ func proposeJointRun(t *testing.T, prepare func(hospital) (flags []string), name
 	var proposing []*process
 	for _, name := range names {
 		h := hospital{t, name, t.TempDir()}
-		args := slices.Concat(verb, h.with(h.path("cells"), "--site", name, "--nominal-size", "300", "--out", h.path("run.yaml")), prepare(h))
+		args := slices.Concat(verb, []string{h.path("cells"), "--site", name, "--nominal-size", "300", "--out", h.path("run.yaml")}, prepare(h))
+		if !slices.Contains(args, "--cluster") {
+			args = h.with(args...)
+		}
 		all, proposing = append(all, h), append(proposing, start(t, args...))
 		verb = []string{"sites", "join", "--invitation", proposing[0].says(`--invitation (\S+)\n`)}
 	}
@@ -107,7 +110,16 @@ func proposeJointRun(t *testing.T, prepare func(hospital) (flags []string), name
 
 func TestTwoMachinesAndAClusterTrainOneModel(t *testing.T) {
 	t.Parallel()
-	all, code := proposeJointRun(t, twoClasses, "north", "south", "east")
+	cluster := newSite(t, 1, 2, false)
+	cluster.ready(1, 2)
+	operator := []string{"--cluster", cluster.address, "--identity", filepath.Join(cluster.folder, "op")}
+	operate := func(args ...string) *process { return start(t, append(args, operator...)...) }
+	all, code := proposeJointRun(t, func(h hospital) []string {
+		if h.name == "east" {
+			return append(twoClasses(h), operator...)
+		}
+		return twoClasses(h)
+	}, "north", "south", "east")
 	north, south, east := all[0], all[1], all[2]
 
 	start(t, north.runs()...).endsWith(1, "has not approved the joint run")
@@ -128,23 +140,32 @@ func TestTwoMachinesAndAClusterTrainOneModel(t *testing.T) {
 	first, second := start(t, north.runs()...), start(t, south.runs()...)
 	first.says("waiting for .*east")
 
-	cluster := newSite(t, 1, 2, false)
-	cluster.ready(1, 2)
-	operator := []string{"--cluster", cluster.address, "--identity", filepath.Join(cluster.folder, "op")}
-	keys, _ := filepath.Glob(east.path("state", "sites", "*.key"))
+	keys, _ := filepath.Glob(filepath.Join(cluster.state("c1"), strings.Repeat("?", 32)+".key"))
 	secret := read(t, keys[0])
-	start(t, append([]string{"sites", "approve", east.path("run.yaml"), code}, operator...)...).endsWith(0, "dploda submit")
-	job := start(t, append(east.with("submit", east.path("run.yaml"), "--wait", "--out", east.path("run")), operator...)...)
+	operate("sites", "approve", east.path("run.yaml"), code).endsWith(0, "dploda sites allow")
+	submit := []string{"submit", east.path("run.yaml"), "--wait", "--out", east.path("run")}
+	operate(submit...).endsWith(1, "is not allowed to take part")
+	operate("sites", "allow", east.path("run.yaml"), code).endsWith(1, "takes the certificate of a coordinator")
+	allow := []string{"sites", "allow", "--cluster", cluster.address, "--identity", filepath.Join(cluster.folder, "c1")}
+	start(t, append(allow, east.path("run.yaml"), "AAAA"+code[4:])...).endsWith(1, "Nothing is allowed")
+	start(t, append(allow, north.path("run.yaml"), code)...).endsWith(0, "may take part")
+	operate(submit...).endsWith(1, "are not those that were allowed") // as another site
+	start(t, append(allow, east.path("run.yaml"), code)...).endsWith(0, "may take part")
+	job := operate(submit...)
 
 	if !job.until(func() bool { return south.steps() >= 3 }) {
 		t.Fatal(&job.stderr)
 	}
 	second.strike(syscall.SIGKILL)
 	first.says("waiting for .*south")
+	operate("stop", strings.TrimSuffix(filepath.Base(keys[0]), ".key")).endsWith(0, "")
+	job.endsWith(1, "stopped")
+	job = operate(submit...)
 	for _, p := range []*process{start(t, south.runs()...), first, job} {
 		p.endsWith(0, "privacy spent")
 	}
-	start(t, append([]string{"ledger", "export", "--out", east.path("run", "share", "ledger.export")}, operator...)...).endsWith(0, "")
+	operate("ledger", "export", "--out", east.path("run", "share", "ledger.export")).endsWith(0, "")
+	operate("ledger", "verify").endsWith(0, "north, .*of which this is east; h = 2 .*share alone, the granted ε is")
 	for _, h := range all {
 		for _, file := range []string{"adapter.safetensors", "mixture.safetensors", "guide.safetensors"} {
 			if !bytes.Equal(read(t, h.path("run", "share", file)), read(t, north.path("run", "share", file))) {
@@ -157,9 +178,6 @@ func TestTwoMachinesAndAClusterTrainOneModel(t *testing.T) {
 		}
 	}
 	start(t, north.with("run", north.path("run.yaml"), "--out", north.path("again"))...).endsWith(0, "privacy spent")
-	if exists(keys[0]) {
-		t.Error("the operator's machine has kept the cluster's key")
-	}
 	cluster.end()
 	err := filepath.WalkDir(cluster.folder, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.Type().IsRegular() {

@@ -3,10 +3,15 @@ package main
 import (
 	"context"
 	"crypto/rand"
+	"crypto/subtle"
 
+	"github.com/spf13/cobra"
+
+	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/sites"
 	"github.com/dploda/dploda/internal/sites/keystore"
+	"github.com/dploda/dploda/internal/statedir"
 )
 
 // A siteKey holds the run secret of a site that proposes a joint run.
@@ -41,4 +46,68 @@ func (k *localKey) Wrap(_ context.Context, _ [16]byte, groupKey [32]byte) ([32]b
 
 func (k *localKey) Keep(_ context.Context, section *config.Sites) error {
 	return keystore.Store{State: k.state, Sites: section}.Create(k.secret)
+}
+
+// chooseKey has the site's cluster make the run secret, if it has one, and otherwise makes it here.
+func (p *proposing) chooseKey(cmd *cobra.Command) (err error) {
+	site := &siteFlags{clusterFlags: p.cluster, state: p.state}
+	site.output = p.output
+	if p.state, err = statedir.Dir(p.state); err != nil {
+		return err
+	}
+	onCluster, err := site.onCluster(cmd, func(c *api.Client) error { // before the images are read
+		_, err := c.Status(cmd.Context())
+		return err
+	})
+	if !onCluster {
+		p.key = newLocalKey(p.state)
+		return nil
+	}
+	p.key = &clusterKey{state: p.state, ask: func(do func(*api.Client) error) error {
+		_, err := site.onCluster(cmd, do)
+		return err
+	}}
+	return err
+}
+
+// A clusterKey is made by a cluster's coordinators, and never leaves them. The state folder of this
+// machine gets only the signed withdrawal.
+type clusterKey struct {
+	state string
+	ask   func(do func(*api.Client) error) error
+}
+
+func (k *clusterKey) fetch(ctx context.Context, run [16]byte) (key api.SiteKey, err error) {
+	err = k.ask(func(c *api.Client) (err error) {
+		key, err = c.SiteKey(ctx, run)
+		return err
+	})
+	return key, err
+}
+
+func (k *clusterKey) Public(ctx context.Context, run [16]byte) (sites.PublicKey, error) {
+	key, err := k.fetch(ctx, run)
+	if err != nil {
+		return sites.PublicKey{}, err
+	}
+	return sites.ParsePublicKey(key.Public)
+}
+
+func (k *clusterKey) Wrap(ctx context.Context, run [16]byte, groupKey [32]byte) (wrapped [32]byte, _ error) {
+	key, err := k.fetch(ctx, run)
+	if err != nil {
+		return wrapped, err
+	}
+	subtle.XORBytes(wrapped[:], groupKey[:], key.Pad[:])
+	return wrapped, nil
+}
+
+func (k *clusterKey) Keep(ctx context.Context, section *config.Sites) error {
+	return k.ask(func(c *api.Client) error {
+		withdrawal, err := c.Withdrawal(ctx, section)
+		if err != nil {
+			return err
+		}
+		return keystore.Store{State: k.state, Sites: section}.KeepWithdrawal(withdrawal)
+	})
 }

@@ -23,14 +23,13 @@ import (
 	"github.com/dploda/dploda/internal/sites/keystore"
 	"github.com/dploda/dploda/internal/sites/lobby"
 	"github.com/dploda/dploda/internal/sites/transport"
-	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/pretrained"
 )
 
 func newSites() *cobra.Command {
 	cmd := parent("sites", "Train one model with other sites, while no image leaves its own",
-		newSitesTrial(), newSitesHost(), newSitesJoin(), newSitesRename(), newSitesApprove(), newSitesContinue(),
+		newSitesTrial(), newSitesHost(), newSitesJoin(), newSitesRename(), newSitesApprove(), newSitesAllow(), newSitesContinue(),
 		newSitesWithdraw())
 	cmd.Long = `sites sets up a joint run. One site hosts it and the others join; each then approves
 what came of that, and starts it with 'dploda run' or 'dploda submit'. All need a relay that they
@@ -50,6 +49,7 @@ type proposing struct {
 	relay, login       string // as this site reaches it
 
 	invitation lobby.Invitation
+	cluster    clusterFlags
 	key        siteKey
 	party      lobby.Party
 	draft      *draft.Draft
@@ -62,7 +62,9 @@ func (p *proposing) register(cmd *cobra.Command) {
 	flags.Lookup("name").Usage = "name of this site's data domain (default: the folder's). If the host gives it, it " +
 		"also names the run, and the other sites see it"
 	flags.StringVar(&p.site, "site", "", "this site's `NAME`, which the others see")
-	flags.StringVar(&p.state, "state", "", "the site's state folder, which keeps its key (default $XDG_STATE_HOME/dploda)")
+	flags.StringVar(&p.state, "state", "", "the state folder of a site without a cluster, which keeps its key "+
+		"(default $XDG_STATE_HOME/dploda)")
+	p.cluster.registerAddress(cmd)
 	flags.BoolVar(&p.json, "json", false, "print the agreement (and notes) as JSON; what was found in the images goes "+
 		"into a file beside the config, as run.private.txt")
 	flags.StringArrayVar(&p.mappings, "map", nil, "what the joint run calls a class, a category, a label or a value of "+
@@ -90,10 +92,9 @@ func (p *proposing) begin(cmd *cobra.Command) (err error) {
 	}
 	p.relay = cmp.Or(p.relay, p.invitation.Relay)
 	p.login = cmp.Or(p.login, p.invitation.Login)
-	if p.state, err = statedir.Dir(p.state); err != nil {
+	if err := p.chooseKey(cmd); err != nil {
 		return err
 	}
-	p.key = newLocalKey(p.state)
 	return p.check(cmd)
 }
 

@@ -147,6 +147,8 @@ func (f *approveFlags) approve(cmd *cobra.Command, path string, spec *config.Run
 	if len(f.addresses) > 0 && f.state == "" {
 		next = "submit " + terminal.Quote(path) + " --wait"
 		done += aboutClustersLogin(spec.Sites)
+		done += "The cluster takes the run once an administrator has heard the code, too, and has allowed it on a " +
+			"coordinator's machine: 'dploda sites allow CONFIG CODE'.\n"
 	}
 	return f.show(cmd, a, fmt.Sprintf("%s%s\nEach site now starts it. Nothing is spent until all have:\n\n  dploda %s\n", a.Text(), done, next))
 }

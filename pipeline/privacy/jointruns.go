@@ -34,12 +34,20 @@ func sitesOf(run ledger.RunView) (*Sites, error) {
 	if run.Admit.Roster == nil {
 		return nil, nil
 	}
-	return DescribeSites(run.Admit.Roster, run.Admit.Phases, run.Admit.Budget)
+	s, err := describeSitesWithout(run.Admit.Roster, run.Admit.Phases, run.Admit.Budget, run.Without.Len())
+	if err == nil {
+		s.describeRosters(run)
+	}
+	return s, err
 }
 
 // Summary names the sites, h, and the ε that holds without the other sites' noise.
 func (s *Sites) Summary() string {
-	return fmt.Sprintf("%s, of which this is %s; h = %d must add their share of the noise; "+
+	text := fmt.Sprintf("%s, of which this is %s; h = %d must add their share of the noise; "+
 		"with this site's share alone, the granted ε is %s",
 		strings.Join(s.Names, ", "), s.Self, s.Trusted, UpTo(2, s.EpsilonOwnShare))
+	if len(s.LeftOut) > 0 {
+		text += "; it went on without " + strings.Join(s.LeftOut, ", ")
+	}
+	return text
 }

@@ -120,14 +120,9 @@ func (s *Statement) describeSites(view ledger.View, run ledger.RunView) (err err
 	}) {
 		s.Describe("", "counts, in the budget of the data domain, a joint run whose ε holds only while other sites keep their shares of its noise secret")
 	}
-	if run.Admit.Roster == nil {
-		return nil
-	}
-	s.Sites, err = describeSitesWithout(run.Admit.Roster, run.Admit.Phases, run.Admit.Budget, run.Without.Len())
-	if err != nil {
+	if s.Sites, err = sitesOf(run); s.Sites == nil {
 		return err
 	}
-	s.Sites.describeRosters(run)
 	s.Describe("each step's sum left the site with its share of the noise and under masks, and was added to those of the other sites",
 		"covers this site's units; each other site has a ledger and a statement of its own, and saw every step's total",
 		"does not cover that the relay and the other sites saw how long each step took here, which hints at the number of units and of those sampled")

@@ -199,7 +199,7 @@ var layers = map[string][]string{
 	"internal/pretraining": {"internal/pretraining/denoise", "internal/public", "internal/crew", "internal/inputs", "internal/sampler", "internal/watch", "MODELS", "WORKERS", "COORDINATOR", "checkpoint", "dataset", "LIBRARIES"},
 	"internal/inspect":     {"internal/stored", "internal/inputs", "internal/runplan", "internal/audit", "pipeline/privacy", "pipeline/results", "MODELS", "dp/ledger", "checkpoint", "COORDINATOR", "dataset", "LIBRARIES"},
 	// The processes of a cluster give coordinator and pipeline their surroundings.
-	"internal/cluster": {"RUN", "COORDINATOR", "checkpoint", "WORKERS", "LIBRARIES"},
+	"internal/cluster": {"RUN", "COORDINATOR", "dp/ledger", "checkpoint", "WORKERS", "LIBRARIES"},
 	// ... and disturbs whole clusters, whose ledgers it reads.
 	"internal/chaos": {"internal/cluster", "RUN", "model/pretrained", "COORDINATOR", "dp/ledger", "LIBRARIES"},
 	// What its owner knows of a data set's layout, the command line says in dataset's words.

@@ -51,14 +51,20 @@ func (s Store) Create(secret [32]byte) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(disk.MakePrivate(s.State), disk.MakePrivate(filepath.Dir(s.path("")))); err != nil {
-		return err
-	}
-	const taken = "this state folder has been a site of that run before, and can be so only once"
-	if err := disk.Create(s.path(".withdrawal"), withdrawal, 0o600, taken); err != nil {
+	if err := s.KeepWithdrawal(withdrawal); err != nil {
 		return err
 	}
 	return disk.Create(s.path(".key"), secret[:], 0o600, taken)
+}
+
+const taken = "this state folder has been a site of that run before, and can be so only once"
+
+// KeepWithdrawal stores an encoded sites.Withdrawal. It is all that a cluster gives out of its secret.
+func (s Store) KeepWithdrawal(withdrawal []byte) error {
+	if err := errors.Join(disk.MakePrivate(s.State), disk.MakePrivate(filepath.Dir(s.path("")))); err != nil {
+		return err
+	}
+	return disk.Create(s.path(".withdrawal"), withdrawal, 0o600, taken)
 }
 
 // ErrNoSecret says that a ledger has taken the secret, or that it was never here.
@@ -70,7 +76,8 @@ func (s Store) Secret() ([32]byte, error) {
 	defer clear(b)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return [32]byte{}, fmt.Errorf("%w (%s): it was proposed with another --state, begun already with another --out or on a cluster, or withdrawn from", ErrNoSecret, s.path(".key"))
+		return [32]byte{}, fmt.Errorf("%w (%s): it was proposed with another --state or for a cluster, "+
+			"begun already with another --out, or withdrawn from", ErrNoSecret, s.path(".key"))
 	case err != nil:
 		return [32]byte{}, err
 	case len(b) != 32:
