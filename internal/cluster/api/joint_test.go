@@ -29,7 +29,7 @@ func TestAnOperatorAloneCannotSubmitAJointRun(t *testing.T) {
 	s := newSite(t, 1)
 	operator, administrator := s.client(s.issue("op", certs.Operator), "c1"), s.client(s.issue("c9", certs.Coordinator), "c1")
 	run := jobs.ID{7}
-	const private = "data: {kind: idx, nominal_size: 100, class_names: [a, b]}\nprivacy: {domain: cells}"
+	const private = "data: {kind: idx, nominal_size: 9000, class_names: [a, b]}\nprivacy: {domain: cells}"
 	spec, err := config.ParseRun("config", []byte(private), nil)
 	if err != nil {
 		t.Fatal(err)
