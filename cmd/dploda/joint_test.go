@@ -62,7 +62,7 @@ func (p *process) endsWith(code int, pattern string) string {
 // twoClasses writes a site's images, and returns its flags. The site south spells its classes otherwise.
 func twoClasses(h hospital) []string {
 	writeTintedClasses(h.t, h.path("cells"), 150)
-	flags := []string{"--base", "testdata/base"}
+	flags := []string{"--base", "testdata/base", "--channels", "grey"}
 	switch h.name {
 	case "north":
 		return append(flags, shortRun...)

@@ -37,7 +37,7 @@ func TestAnOperatorAloneCannotSubmitAJointRun(t *testing.T) {
 
 	honest := config.Sites{
 		Run: run.String(), Relay: "ws://relay:7500", Self: "north", Trusted: 1, GroupKey: jobs.Hash{1}.String(),
-		Roster:  []config.Site{{Name: "north", Key: "key-n", Units: 100}, {Name: "south", Key: "key-s", Units: 100}},
+		Roster:  []config.Site{{Name: "north", Key: "key-n", Units: 9000}, {Name: "south", Key: "key-s", Units: 9000}},
 		Classes: []string{"a", "b"},
 	}
 	submit := func(change func(*config.Sites)) error {
