@@ -28,6 +28,7 @@ HERE = Path(__file__).resolve().parent
 TIMEOUT = 600  # seconds, of one command or wait
 SAMPLES = 12  # drawn from each model
 TOLERANCE = 8  # levels of 255, in a class's mean over a quarter of its images
+FRESH_TOLERANCE = 30  # the same where the noise differs; two classes differ by about 100
 FINISHES_SUPERSEDED = "release 0.8.0"
 
 INSPECTED = ("kind", "name", "sha256", "config_sha256", "complete", "description", "parameters")
@@ -225,7 +226,7 @@ class Store:
         self.same(kind, path, getattr(self, kind)(path))
 
     def open_all(self) -> None:
-        named = [name.split(" ", 1) for name in self.recorded if not name.startswith("near ")]
+        named = [name.split(" ", 1) for name in self.recorded if not name.startswith(("near ", "like "))]
         for kind, path in self.discover() if self.options.record else [(k, self.root / p) for k, p in named]:
             self.check(f"{kind} {path.relative_to(self.root)}", self.open, kind, path)
 
@@ -272,8 +273,14 @@ class Store:
             self.background[name].terminate()
             self.ends(name)
 
-    def near(self, file: str, tolerance: str = str(TOLERANCE)) -> None:
-        self.same("near", self.folder / file, summarise(self.folder / file), float(tolerance))
+    def near(self, file: str) -> None:
+        self.same("near", self.folder / file, summarise(self.folder / file))
+
+    def like(self, file: str) -> None:
+        """Compares the images of a run that has drawn fresh noise. Its model differs, as does the number of boxes."""
+        now = summarise(self.folder / file)
+        now["arrays"] = {name: {"shape": about["shape"][1:]} for name, about in now["arrays"].items()}
+        self.same("like", self.folder / file, now, FRESH_TOLERANCE)
 
     def complete(self, state: str, out: str) -> None:
         """Fails unless the run has all its steps, within its budget, and no committed step was charged again."""
@@ -351,7 +358,7 @@ class Store:
         text = re.sub(r"(?m)^(#.*)?\n", "", (self.release / "steps.tsv").read_text())
         for part in re.split(r"(?m)^part\t", text)[1:]:
             (name, folder), *lines = (line.split("\t") for line in part.splitlines())
-            records = any(line[0] in ("near", "finish") for line in lines)
+            records = any(line[0] in ("near", "like", "finish") for line in lines)
             if (not wanted or name in wanted) and (records or not self.options.record):
                 self.folder = self.root / folder
                 self.take_part(name, lines)
