@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"image"
+	"maps"
 	"math"
 	"path"
 	"slices"
@@ -47,6 +48,7 @@ func generators(t *testing.T) map[string]generator {
 		"kind/cifar":        {1, writeStack(KindCIFAR)},
 		"kind/strip":        {1, writeStack(KindStrip)},
 	}
+	maps.Copy(all, unitGenerators)
 	for name := range tableWriters {
 		all["table/"+name] = generator{len(cellSpoilers) - 1, writeLabels(name)}
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
+	"github.com/dploda/dploda/internal/data/survey"
 	"github.com/dploda/dploda/internal/data/table"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
@@ -188,10 +190,7 @@ func byFolder(r roster, level int) (*Units, error) {
 		folders[folder] = true
 	}
 	u := c.units()
-	if n, at := c.alike(); n > 0 {
-		u.remarks = append(u.remarks, fmt.Sprintf("data.unit_folder finds %s called like an earlier one but for capitals, spaces, punctuation or zeros, such as those of %s and %s: %s",
-			terminal.Count(n, "folder"), r.names[at[0]], r.names[at[1]], asTwo))
-	}
+	c.findAlike(u, r.pairOfFiles)
 	if n := len(folders) - u.Len(); n > 0 {
 		u.remarks = append(u.remarks, fmt.Sprintf("data.unit_folder finds %s called as one that lies elsewhere, and makes them one unit: if they are of several people, because numbers begin anew in each class, give each person another name",
 			terminal.Count(n, "folder")))
@@ -218,9 +217,15 @@ func byPattern(r roster, pattern string) (*Units, error) {
 		}
 	}
 	u := c.units()
-	if n, at := c.alike(); n > 0 {
-		u.remarks = append(u.remarks, fmt.Sprintf("data.unit_pattern finds %s like an earlier one but for capitals, spaces, punctuation or zeros, such as those of %s and %s: %s",
-			terminal.Count(n, "name"), r.names[at[0]], r.names[at[1]], asTwo))
+	c.findAlike(u, r.pairOfFiles)
+	sizes := c.sizes()
+	if name := survey.MergedUnit(sizes); name != "" {
+		u.merged = &problem.Problem{
+			Cause:    "data.unit_pattern seems to make one unit of strangers, whose files have another form of name",
+			Evidence: fmt.Sprintf("%s, such as %s", terminal.Count(sizes[name], "file"), r.names[c.names[c.known[name]].places[0]]),
+			Remedy:   "rename those files, or list each file's person in a table and name it in data.units",
+			Settings: problem.Keys("data.units"),
+		}
 	}
 	return u, nil
 }

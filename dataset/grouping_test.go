@@ -29,7 +29,7 @@ func TestFoldersAsUnits(t *testing.T) {
 		told  string
 	}{
 		{below, "finds 1 folder called as one that lies elsewhere"},
-		{[]string{"ill/P1/a.png", "ill/p1/b.png"}, "1 folder called like an earlier one but for capitals, spaces, punctuation or zeros, such as those of ill/P1/a.png and ill/p1/b.png"},
+		{[]string{"ill/P1/a.png", "ill/p1/b.png"}, "1 name, such as those of ill/P1/a.png and ill/p1/b.png"},
 		{[]string{"ill/p1/a.png", "ill/p2/b.png"}, ""},
 	} {
 		u, err := byFolder(roster{n: len(c.names), names: c.names}, 1)
@@ -100,10 +100,10 @@ func TestPatientIDAsUnit(t *testing.T) {
 		t.Fatal(err)
 	}
 	u, err := g.Of(o)
-	if err != nil || fmt.Sprint(lists(u)) != "[[0 2] [1]]" || len(o.Remarks(u)) > 0 {
+	if err != nil || fmt.Sprint(lists(u)) != "[[0 2] [1]]" || len(o.Remarks(u))+len(o.People(u)) > 0 {
 		t.Fatalf("%v, %v", u, err)
 	}
-	if told := fmt.Sprint(o.Remarks(EachImage(3))); !strings.Contains(told, "a/1.dcm and b/3") || strings.Contains(told, "Ott") {
+	if told := o.People(EachImage(3)).Detail(); !strings.Contains(told, "a/1.dcm and b/3") || strings.Contains(told, "Ott") {
 		t.Errorf("told %s", told)
 	}
 	files["b/4.dcm"] = dicomOf("", 4)

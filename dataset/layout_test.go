@@ -130,12 +130,12 @@ func TestArchivesAsPeopleGetThem(t *testing.T) {
 		"Deflate64":           {withMethod(9), "[a b] [1 1] 0", ""},
 		"LZMA":                {withMethod(14), "[a b] [0 1] 0", "unpack the archive"},
 	} {
-		found, err := Survey(tree(t, c.files))
+		found, err := SurveyAs(tree(t, c.files), Known{FindPeople: true})
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		said := fmt.Sprint(found.Questions, found.Remarks, found.Unreadable)
+		said := fmt.Sprint(found.Questions, found.Remarks, found.Unreadable) + found.People.Detail()
 		if got := fmt.Sprint(found.Classes, found.Counts, found.TestImages); got != c.want || !strings.Contains(said, c.says) || c.says == "" && said != "[] [] []" {
 			t.Errorf("%s: got %s, want %s; %s", name, got, c.want, said)
 		}
@@ -161,7 +161,6 @@ func TestARunNamesWhatAnOlderConfigMisses(t *testing.T) {
 		`not used: "train_extra" (1 image)`:                                   {map[string][]byte{"train/a/1.png": one, "train/b/2.png": two, "train_extra/a/3.png": one}, layout.Layout{}},
 		`images are trained on that t.csv marks "test" in its column "split"`: {map[string][]byte{"1.png": one, "2.png": two, "t.csv": []byte("image,label,split\n1,a,train\n2,b,test")}, labels},
 		`not trained on: the images in "eye_test_van"`:                        {map[string][]byte{"1.png": one, "2.png": two, "eye_test_van/3.png": one, "t.csv": []byte("image,label\n1,a\n2,b\n3,a")}, labels},
-		"1 image called like an augmented copy":                               {map[string][]byte{"a/1.png": one, "a/1_flipped.png": two}, layout.Layout{}},
 	} {
 		o, err := Source{Kind: KindFolder, Folder: tree(t, c.files), Classes: ab, Layout: c.layout}.Open(Train)
 		if err != nil {

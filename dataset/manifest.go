@@ -130,7 +130,7 @@ func byManifest(r roster) (*Units, error) {
 		}
 	}
 	u := c.units()
-	u.remarks = c.remarksOfLines("the manifest")
+	c.checkLines(u, "the manifest")
 	return u, nil
 }
 

@@ -40,6 +40,7 @@ func registeredReaders() (names []string) {
 	for registry, formats := range map[string][]string{
 		"annotations": annotation.Formats(), "table": table.Formats(), "archive": archive.Formats(),
 		"image": codec.Formats(), "kind": slices.Collect(maps.Keys(heldOutOf)),
+		"units": {"tag", "series", "pattern", "array"}, // tables come with their readers
 	} {
 		for _, name := range formats {
 			names = append(names, registry+"/"+name)

@@ -93,7 +93,7 @@ func TestASeriesIsOneVolumeAndOneUnit(t *testing.T) {
 		{2, "PatientID", "[[11 14] [21 24 31 34]]"},
 		{1, "StudyInstanceUID", "[[13] [23 33]]"},
 		{0, "SeriesInstanceUID", "[[10 11 12 13 14 15] [20 21 22 23 24 25] [30 31 32 33 34 35]]"},
-		{0, "", "each slice would be protected on its own: --unit-tag PatientID"},
+		{0, "", "each slice would be protected on its own: data.unit_tag: PatientID"},
 		{0, "SOPInstanceUID", "[[13] [10] [15]"},
 		{1, "SOPInstanceUID", "and of two units"},
 	} {
@@ -103,7 +103,7 @@ func TestASeriesIsOneVolumeAndOneUnit(t *testing.T) {
 	}
 	o := openSeries(t, 2, sets...)
 	u, _ := Grouping{}.Of(o)
-	if told := fmt.Sprint(o.Remarks(u)); !strings.Contains(told, "1 scan with the DICOM PatientID") {
+	if told := o.People(u).Detail(); !strings.Contains(told, "the DICOM PatientID") {
 		t.Errorf("no patient is proposed: %s", told)
 	}
 	if foreseen, err := (Grouping{}).Foresee(*o.source); err != nil || foreseen.Len() != 3 {

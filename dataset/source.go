@@ -427,15 +427,15 @@ func eachOriginal[T any](o *Opened, do func(codec.Image) T) ([]T, error) {
 }
 
 // Remarks are what the owner should look at before anything is spent: the files
-// that were left out, units whose names are nearly alike, classes without images, and equal images, which hint at wrong
+// that were left out, odd units, classes without images, and equal images, which hint at wrong
 // labels, at copies or at one person in two units.
 func (o *Opened) Remarks(units *Units) []string {
 	var all []string
 	for _, f := range o.LeftOut {
 		all = append(all, fmt.Sprintf("left out: %s %s", f.File, f.Reason))
 	}
-	all = append(all, o.AboutUnits(units)...)
-	all = append(append(all, o.doubts...), o.aboutFolder(units)...)
+	all = append(all, units.remarks...)
+	all = append(append(all, o.doubts...), o.aboutFolder()...)
 	found := o.survey(units)
 	all = append(all, found.aboutEmpty()...)
 	for _, remark := range append(found.aboutFlat(), found.aboutEqual()...) {

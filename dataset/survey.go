@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/survey"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
@@ -66,6 +67,8 @@ type Found struct {
 	AttributeCounts [][]int `json:"attribute_counts,omitempty"`
 	// Annotations are the masks or boxes that are read; nil: none.
 	Annotations *FoundAnnotations `json:"annotations,omitempty"`
+	// People are the signs that one person or photograph lies in several units.
+	People problem.List `json:"-"`
 	// Evidence is what RareLabels counts.
 	Evidence survey.Evidence `json:"-"`
 }
@@ -168,7 +171,8 @@ func Survey(dir string) (*Found, error) { return SurveyAs(dir, Known{}) }
 type Known struct {
 	layout.Layout
 	Classes []string // in the order of their labels; nil: those that are found
-	Grouped bool     // units are declared
+	// FindPeople asks for Found.People. It is for images without declared units.
+	FindPeople bool
 	// Units, if given, keeps their folders from being proposed as classes, and their table from being called unused.
 	Units Grouping
 	// Read, unless it is nil, is told how many files have been read, and of how many.
@@ -183,8 +187,21 @@ type Known struct {
 	Annotations survey.Annotations
 }
 
-// SurveyAs is Survey of a folder of which something is known.
+// SurveyError is why a folder cannot be surveyed. Its text asks for what Known can say, by the flags of 'dploda init'.
+type SurveyError struct{ error }
+
+func (e SurveyError) Unwrap() error { return e.error }
+
+// SurveyAs surveys a folder of which something is known. Its errors are SurveyErrors.
 func SurveyAs(dir string, known Known) (*Found, error) {
+	found, err := surveyAnyKind(dir, known)
+	if err != nil {
+		return nil, SurveyError{err}
+	}
+	return found, nil
+}
+
+func surveyAnyKind(dir string, known Known) (*Found, error) {
 	if len(known.Labels.Columns) > attributes.MaxLabels {
 		return nil, survey.ErrManyLabels
 	}
@@ -216,8 +233,8 @@ func SurveyAs(dir string, known Known) (*Found, error) {
 	if flags := known.forFiles(found.Annotations != nil); flags != nil {
 		found.Questions = append(found.Questions, fmt.Sprintf("the images lie in arrays (kind %s), so that %s cannot apply: give such flags only for image files", kind, layout.Joined(flags)))
 	}
-	if !known.Grouped {
-		found.Remarks = append(found.Remarks, Source{Kind: kind, Folder: dir}.aboutUnitArrays()...)
+	if known.FindPeople {
+		found.People = Source{Kind: kind, Folder: dir}.unusedUnitArrays()
 	}
 	return found, nil
 }
@@ -320,8 +337,12 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 	s.found.Words = p.Layout.Table.File != "" || strings.Contains(path.Base(p.Layout.Paths), "CLASS")
 	s.found.Classes, s.found.Counts = l.Classes, make([]int, len(l.Classes))
 	series := s.found.selectDICOM(l)
-	if !known.Grouped {
-		s.found.Remarks = slices.Concat(s.found.Remarks, aboutRelated(l, layout.Paths(l.Images)), survey.People(p.Layout, dir, l, survey.Grouping{Units: undeclaredUnits(l, series)}))
+	if known.FindPeople {
+		units := undeclaredUnits(l, series)
+		s.found.People = append(survey.People(p.Layout, dir, l, survey.Grouping{Units: units}), peopleInFiles(l, l.Images, units)...)
+		if n, example := survey.Copies(layout.Paths(l.Images), units); n > 0 {
+			s.found.People = append(s.found.People, survey.AugmentedCopies(n, example))
+		}
 	}
 	var files []surveyedFile
 	annotated := p.Annotations != nil

@@ -10,7 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/data/problem"
+	"github.com/dploda/dploda/internal/data/survey"
 )
 
 // byArray makes a unit of the images that have the same value in an array. Its errors hold no value
@@ -41,10 +42,7 @@ func byArray(r roster, name string) (*Units, error) {
 		return nil, err
 	}
 	u := c.units()
-	if n, at := c.alike(); n > 0 {
-		u.remarks = append(u.remarks, fmt.Sprintf("data.unit_array has %s like an earlier one but for capitals, spaces, punctuation or zeros, such as those of images %d and %d: %s",
-			terminal.Count(n, "name"), at[0], at[1], asTwo))
-	}
+	c.findAlike(u, func(a, b int) string { return fmt.Sprintf("those of images %d and %d", a, b) })
 	return u, nil
 }
 
@@ -104,8 +102,8 @@ func (a *npy) unitName(b []byte) string {
 	return fmt.Sprintf("%#x", b[:a.Width])
 }
 
-// aboutUnitArrays tells the owner of arrays that seem to say whose each image is.
-func (s Source) aboutUnitArrays() (remarks []string) {
+// unusedUnitArrays finds arrays that seem to say whose each image is.
+func (s Source) unusedUnitArrays() (found problem.List) {
 	if s.Kind != KindNPZ {
 		return nil
 	}
@@ -113,13 +111,33 @@ func (s Source) aboutUnitArrays() (remarks []string) {
 		for _, file := range in.named("*.npy") {
 			name := strings.TrimSuffix(file, ".npy")
 			if n := readName(name); name != pair.images && name != pair.labels && (n.part == "" || n.part == "train") && unitArray.MatchString(n.rest) {
-				remarks = append(remarks, fmt.Sprintf("the array %q is not used, so each image is protected on its own: if it says whose each image is, make that the unit with --unit-array %s (data.unit_array); data.nominal_size then counts units",
-					name, terminal.Quote(name)))
+				found = append(found, problem.Problem{
+					Cause:    "an array seems to say whose each image is, " + survey.LessThanEpsilon,
+					Evidence: fmt.Sprintf("the array %q is not used", name),
+					Remedy:   "make it the unit with data.unit_array" + survey.CountUnits,
+					Settings: []problem.Setting{{Key: "data.unit_array", Value: name}},
+					Minor:    !repeatsValues(in, name),
+				})
 			}
 		}
 		return nil
 	})
-	return remarks
+	return found
 }
+
+// repeatsValues reports whether an array has a value for each image, and some are equal or missing.
+func repeatsValues(in arrayFolder, name string) (repeats bool) {
+	_ = in.array(name, func(a *npy, _ int64) error { // one that cannot be read is no unit
+		if len(a.Shape) > 0 && a.Count() == a.Shape[0] && a.Count() <= maxUnitArray {
+			c := newCollector(a.Shape[0])
+			repeats = a.collectUnits(c) != nil || len(c.names) < c.given
+		}
+		return nil
+	})
+	return repeats
+}
+
+// maxUnitArray bounds the memory that a damaged header can claim.
+const maxUnitArray = 1 << 26
 
 var unitArray = regexp.MustCompile(`\b(unit|group|patient|pat|person|subject|participant|donor|customer|client|user|writer|case|study|series|volume|slide|lesion|mrn|pid|id)s?(ids?|no|nr)?\b`)

@@ -8,6 +8,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/dploda/dploda/internal/data/problem"
+	"github.com/dploda/dploda/internal/data/survey"
 	"github.com/dploda/dploda/internal/data/table"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
@@ -69,36 +71,58 @@ func (c *collector) units() *Units {
 	return u
 }
 
-// alike counts the units whose names people take for an earlier one's, and gives the first
-// places of one such pair.
-func (c *collector) alike() (n int, example [2]int) {
-	first := map[string]int{}
+// findAlike notes the units whose names people take for an earlier one's. pair names the first places of two such.
+func (c *collector) findAlike(u *Units, pair func(a, b int) string) {
+	first, n, example := map[string]int{}, 0, ""
 	for _, unit := range c.names {
 		like := table.Fold(unit.name)
 		if other, ok := first[like]; !ok {
 			first[like] = unit.places[0]
 		} else if n++; n == 1 {
-			example = [2]int{other, unit.places[0]}
+			example = pair(other, unit.places[0])
 		}
 	}
-	return n, example
+	if n > 0 {
+		u.split = append(u.split, problem.Problem{
+			Cause: "a unit is called like an earlier one but for capitals, spaces, punctuation or zeros, " +
+				survey.LessThanEpsilon,
+			Evidence: fmt.Sprintf("%s, such as %s", terminal.Count(n, "name"), example),
+			Remedy:   "if they are of one person, who now counts as two, spell them alike",
+		})
+	}
 }
 
-const asTwo = "if they are of one person, who now counts as two, spell them alike"
+// pairOfFiles names two files of a roster, for findAlike.
+func (r roster) pairOfFiles(a, b int) string { return "those of " + r.names[a] + " and " + r.names[b] }
 
-// remarksOfLines are what the owner of a table of units should look at. They hold no text of it.
-func (c *collector) remarksOfLines(file string) (all []string) {
-	if n, at := c.alike(); n > 0 {
-		all = append(all, fmt.Sprintf("%s has %s like an earlier one but for capitals, spaces, punctuation or zeros, such as on lines %d and %d: %s",
-			file, terminal.Count(n, "name"), at[0], at[1], asTwo))
-	}
-	for _, unit := range c.names {
-		if len(unit.places) > 1 && missing.MatchString(unit.name) {
-			all = append(all, fmt.Sprintf("the unit of lines %d, %d and perhaps more of %s is called as programs call a missing value: "+
-				"if these images are of several people, who now count as one, give each of them a name", unit.places[0], unit.places[1], file))
+// sizes returns the number of files of each unit.
+func (c *collector) sizes() map[string]int {
+	sizes := map[string]int{}
+	for _, label := range c.labels {
+		if label != noUnit {
+			sizes[c.names[label].name]++
 		}
 	}
-	return all
+	return sizes
+}
+
+// checkLines notes what is odd with the names in a table of units. It quotes no text of the table.
+func (c *collector) checkLines(u *Units, file string) {
+	const many = 10 // images
+	c.findAlike(u, func(a, b int) string { return fmt.Sprintf("on lines %d and %d of %s", a, b, file) })
+	sizes, most := c.sizes(), 1
+	for _, unit := range c.names {
+		if n := sizes[unit.name]; n > most && missing.MatchString(unit.name) {
+			most = n
+			u.merged = &problem.Problem{
+				Cause:    "a unit is called as programs call a missing value, so several people may count as one",
+				Evidence: fmt.Sprintf("lines %d, %d and perhaps more of %s", unit.places[0], unit.places[1], file),
+				Remedy:   "give each of them a name, or empty those cells and set data.unit_fallback",
+				Settings: []problem.Setting{{Key: "data.unit_fallback", Value: "image"}},
+				Minor:    n < many,
+			}
+		}
+	}
 }
 
 var missing = regexp.MustCompile(`(?i)^(#?n/?a|nan|null|none|nil|missing|unknown|[-?.]+)$`)

@@ -142,7 +142,7 @@ func (g Grouping) parse(content io.Reader, r roster) (*Units, error) {
 		return nil, wrong(0, unitsMissing)
 	}
 	u := c.units()
-	u.remarks = c.remarksOfLines("the unit file")
+	c.checkLines(u, "the unit file")
 	if rows.PassesOver(rows.Columns[unit]) {
 		u.conflict = wrong(0, table.RowsBesideArray)
 	}

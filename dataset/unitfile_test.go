@@ -79,7 +79,7 @@ func TestOnePersonIsOneUnit(t *testing.T) {
 		"Zoë\u200d Süd", "\u200eZoë Süd", "Zoë\ufe0f Süd", "Zoë\tSüd", "Zoë\nSüd", " Zoë Süd ", "Zoë\u3000Süd", "Zoë Süd\u2028",
 	} {
 		u, err := readUnits("image,unit\n0,Zoë Süd\n1,\""+spelling+"\"\n2,Zoe Sud\n", 3)
-		if err != nil || u.Len() != 2 || len(u.remarks) > 0 {
+		if err != nil || u.Len() != 2 || len(u.Remarks()) > 0 {
 			t.Errorf("%+q: %v, %v", spelling, u, err)
 		}
 	}
@@ -100,13 +100,13 @@ func TestLikeNamesAreTold(t *testing.T) {
 		if err != nil || u.Len() != 3 {
 			t.Fatal(u, err)
 		}
-		if told := len(u.remarks) == 1 && strings.Contains(u.remarks[0], "on lines 3 and 4"); told != c.told {
-			t.Errorf("%s and %s: %q", c.a, c.b, u.remarks)
+		if told := len(u.Remarks()) == 1 && strings.Contains(u.Remarks()[0], "on lines 3 and 4"); told != c.told {
+			t.Errorf("%s and %s: %q", c.a, c.b, u.Remarks())
 		}
 	}
 	for _, several := range []string{"NA", "?"} {
 		u, err := readUnits("image,patient\n0,"+several+"\n1,"+several+"\n2,Nan\n", 3)
-		if err != nil || u.Len() != 2 || len(u.remarks) != 1 || !strings.Contains(u.remarks[0], "lines 2, 3 and") {
+		if err != nil || u.Len() != 2 || len(u.Remarks()) != 1 || !strings.Contains(u.Remarks()[0], "lines 2, 3 and") {
 			t.Errorf("%s: %v %v", several, u, err)
 		}
 	}

@@ -1,5 +1,11 @@
 package dataset
 
+import (
+	"slices"
+
+	"github.com/dploda/dploda/internal/data/problem"
+)
+
 // Units groups the images of a data set into the units that a privacy promise
 // protects, for example the images of one patient. Every image belongs to
 // exactly one unit. Units are numbered in the order of their first images, so
@@ -8,15 +14,32 @@ type Units struct {
 	images []uint32 // unit after unit, each in ascending order
 	starts []uint32 // of each unit in images, and the end of the last
 
-	declared bool                  // by a Grouping
-	remarks  []string              // what their owner should look at
+	declared bool         // by a Grouping
+	remarks  []string     // what their owner should look at
+	split    problem.List // signs that one person lies in several
+	merged   *problem.Problem
 	conflict error                 // for CheckNeighbours
 	nameOf   func(file int) string // a file's unit, for Grouping.Names alone
 }
 
 // Remarks are what the owner of the images should look at, since names may hide that two
 // units are one person, or that one is several.
-func (u *Units) Remarks() []string { return u.remarks }
+func (u *Units) Remarks() []string {
+	all := slices.Clone(u.remarks)
+	for _, p := range u.split {
+		all = append(all, p.Detail())
+	}
+	if u.merged != nil {
+		all = append(all, u.merged.Detail())
+	}
+	return all
+}
+
+// OtherRemarks returns the Remarks that neither Opened.People nor Merged returns.
+func (u *Units) OtherRemarks() []string { return u.remarks }
+
+// Merged returns the sign that one unit holds the images of strangers; nil if there is none.
+func (u *Units) Merged() *problem.Problem { return u.merged }
 
 // EachImage makes each of n images a unit of its own: unit i is image i.
 func EachImage(n int) *Units {

@@ -11,6 +11,8 @@ import (
 
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
+	"github.com/dploda/dploda/internal/data/survey"
 	"github.com/dploda/dploda/internal/data/table"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
@@ -36,7 +38,7 @@ var unitTags = []unitTag{
 }
 
 func (t unitTag) proposal() string {
-	return fmt.Sprintf("--unit-tag %s (data.unit_tag) makes a %s the unit", t.keyword, t.unit)
+	return fmt.Sprintf("data.unit_tag: %s (--unit-tag %[1]s of 'dploda init') makes a %s the unit", t.keyword, t.unit)
 }
 
 func readTags(l *layout.Listing, files []string) []taggedFile {
@@ -81,17 +83,19 @@ func byTag(r roster, keyword string) (*Units, error) {
 		}
 	}
 	u := c.units()
-	if n, at := c.alike(); n > 0 && which == 0 { // nobody types a UID
-		u.remarks = append(u.remarks, fmt.Sprintf("data.unit_tag finds %s like an earlier one but for capitals, spaces, punctuation or zeros, such as those of %s and %s: %s",
-			terminal.Count(n, "PatientID"), r.names[at[0]], r.names[at[1]], asTwo))
+	if which == 0 { // nobody types a UID
+		c.findAlike(u, r.pairOfFiles)
 	}
-	u.remarks = append(u.remarks, aboutSharedTags(files, unitTags[:min(which, 2)], unitTags[which].of)...)
+	for _, p := range sharedTags(files, unitTags[:min(which, 2)], unitTags[which].of) {
+		p.Minor = true // the owner has chosen the tag
+		u.split = append(u.split, p)
+	}
 	return u, nil
 }
 
-// aboutTags proposes a unit for files that are units of their own, or their series', though they share a tag.
-func aboutTags(l *layout.Listing, names []string) []string {
-	return aboutSharedTags(readTags(l, slices.DeleteFunc(slices.Clone(names), photoEnding.MatchString)), unitTags[:3], func(f taggedFile) string {
+// peopleInTags proposes a unit for files that are units of their own, or their series', though they share a tag.
+func peopleInTags(l *layout.Listing, names []string) problem.List {
+	return sharedTags(readTags(l, slices.DeleteFunc(slices.Clone(names), photoEnding.MatchString)), unitTags[:3], func(f taggedFile) string {
 		if l.Volumes && f.Series != "" {
 			return f.Series
 		}
@@ -99,9 +103,9 @@ func aboutTags(l *layout.Listing, names []string) []string {
 	})
 }
 
-// aboutSharedTags speaks of the widest tag whose value several units share. One that has a single
+// sharedTags finds the widest tag whose value several units share. One that has a single
 // value, as anonymisers leave it, is the last choice.
-func aboutSharedTags(files []taggedFile, tags []unitTag, unitOf func(taggedFile) string) (remarks []string) {
+func sharedTags(files []taggedFile, tags []unitTag, unitOf func(taggedFile) string) (found problem.List) {
 	for _, tag := range tags {
 		first, again, example := map[string]taggedFile{}, map[string]bool{}, ""
 		for _, f := range files {
@@ -111,16 +115,20 @@ func aboutSharedTags(files []taggedFile, tags []unitTag, unitOf func(taggedFile)
 				first[tag.of(f)] = f
 			}
 		}
-		if len(again) == 0 || len(first) == 1 && remarks != nil {
+		if len(again) == 0 || len(first) == 1 && found != nil {
 			continue
 		}
-		remarks = []string{fmt.Sprintf("%s with the DICOM %s of an earlier one, such as %s: each is protected on its own, and the %s less than ε says; %s",
-			terminal.Count(len(again), "scan"), tag.keyword, example, tag.unit, tag.proposal())}
+		found = problem.List{{
+			Cause:    fmt.Sprintf("scans have the DICOM %s of an earlier one, %s", tag.keyword, survey.LessThanEpsilon),
+			Evidence: fmt.Sprintf("%s, such as %s", terminal.Count(len(again), "scan"), example),
+			Remedy:   fmt.Sprintf("make a %s the unit with data.unit_tag%s", tag.unit, survey.CountUnits),
+			Settings: []problem.Setting{{Key: "data.unit_tag", Value: tag.keyword}},
+		}}
 		if len(first) > 1 {
 			break
 		}
 	}
-	return remarks
+	return found
 }
 
 // proposeTag names the widest tag that all files of some series have, and not all with one value.

@@ -29,7 +29,7 @@ from pydicom.dataset import FileDataset, FileMetaDataset
 from pydicom.uid import UID, ExplicitVRLittleEndian
 
 warnings.simplefilter("ignore")
-DECLARE_SLICES = "say with --slices N (data.slices.count) how many slices of each volume to read; the volume is then the unit"
+DECLARE_SLICES = "say with data.slices.count (--slices N of 'dploda init') how many slices of each volume to read; the volume is then the unit"
 H, W = 5, 7
 y, x = np.mgrid[:H, :W]
 GREY = (x * 37 + y * 53 + x * y * 11).astype(np.uint8)

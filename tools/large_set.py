@@ -54,7 +54,7 @@ codec: {{unshuffle: 4}}
 train: {{images: 4, batch: 4, warmup: 0}}
 """)
     (out / "run.yaml").write_text(f"""name: large
-data: {{kind: {kind}, folder: images, nominal_size: {n}, class_names: ["0", "1"]}}
+data: {{kind: {kind}, folder: images, nominal_size: {n}, class_names: ["0", "1"], skip_checks: [noise, copies]}}
 base: base
 privacy: {{epsilon: 1, delta: 1e-7, domain: large}}
 adapter: {{rank: 1}}

@@ -52,7 +52,7 @@ def measure(program: str, name: str, collections: pathlib.Path, folder: pathlib.
     flags = ["--nominal-size", str(row.units), *budget, *row.flags]
     folder.mkdir(parents=True, exist_ok=True)
     if not (folder / "run.yaml").exists():
-        suite.call(program, folder, "init", data, "--name", "pairs", *flags, "--out", "init.yaml", "--force")
+        suite.call(program, folder, "init", data, "--name", "pairs", *flags, *suite.ANY_SIZE, "--out", "init.yaml", "--force")
         suite.call(program, folder, "domain", "register", "pairs", *budget, "--unit", "group" if "--units" in flags else "image")
         (folder / "init.yaml").rename(folder / "run.yaml")
     if not spent.exists():

@@ -93,7 +93,7 @@ def run_jointly(program: str, row: Row, sizes: dict[pathlib.Path, int]) -> None:
         classes = class_flags(site)
         apart = ["--map={0}={0}".format(flag.partition("=")[2]) for flag in classes]  # two slides may share no class
         return start(program, site, "sites", verb, "pictures", "--site", site.name, "--nominal-size", sizes[site], "--json",
-                     *classes, *apart, *flags)
+                     *classes, *apart, *suite.ANY_SIZE, *flags)
 
     relay = start(program, host, "relay", "--listen", "127.0.0.1:0")
     try:
@@ -112,7 +112,7 @@ def run_jointly(program: str, row: Row, sizes: dict[pathlib.Path, int]) -> None:
 
 
 def run_alone(program: str, site: pathlib.Path, size: int, *data: object) -> None:
-    suite.call(program, site, "init", *data, "--name", "alone", "--nominal-size", size, *BUDGET, *suite.THUMBNAILS)
+    suite.call(program, site, "init", *data, "--name", "alone", "--nominal-size", size, *BUDGET, *suite.THUMBNAILS, *suite.ANY_SIZE)
     suite.call(program, site, "domain", "register", "alone", *BUDGET)
     suite.call(program, site, "run", "run.yaml", "--out", "run", "--page", "off", DPLODA_SAMPLE_IMAGES="80")
 

@@ -30,6 +30,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 RECORDS = ROOT / "docs/results/suite"
 PARTS = ("adapters", "network", "guide", "mixture")
 THUMBNAILS = ("--size", "32", "--encoder", "none")
+ANY_SIZE = ("--skip-checks", "noise,people,copies")  # the measurements take public sets as they are, and small parts of them
 
 
 @dataclasses.dataclass
@@ -82,7 +83,7 @@ def configure(program: str, row: Row, data: pathlib.Path, folder: pathlib.Path) 
     flags = ["--nominal-size", str(round(units, -1 if row.patients else -2)), *budget, *row.flags]
     flags += ["--unit-pattern", "UNIT_*"] * row.patients
     if not (folder / "run.yaml").exists():
-        call(program, folder, "init", data, "--name", "suite", *flags, "--out", "init.yaml", "--force")
+        call(program, folder, "init", data, "--name", "suite", *flags, *ANY_SIZE, "--out", "init.yaml", "--force")
         call(program, folder, "domain", "register", "suite", *budget, "--unit", "group" if row.patients else "image")
         (folder / "init.yaml").rename(folder / "run.yaml")
     return {"units": units, "init": " ".join(flags)}

@@ -88,6 +88,11 @@ var selfContained = []string{"demo", "audit", "chaos", "cluster trial", "bench r
 
 // unreachable has, for a flag, the functions and commands in which its message cannot appear or is right.
 var unreachable = []struct{ commands, holders, flags, why string }{
+	{".*", `(survey|annotation)\..*|dataset\.(survey|setAside|namesOfValues|complete|accountFor|forFiles|selectDICOM|proposeSkipped|ask).*`, ".*",
+		"a survey asks by init's flags, and aboutFlags says so after a dataset.SurveyError"},
+	{"init|plan|inspect data", `inputs\.(Folder|openFiles)`, "data", "init has read its folder, and the sentences name data.folder too"},
+	{"init|plan", `main\.(connect|onCluster)`, "cluster|identity", "they take the cluster from the variables that the sentences name"},
+	{"run|inspect|coordinator", `teacher\.open|pretrained\.PublicFeatures`, "base", "only a sampling of a stored teacher gets there"},
 	{"export|retrain", `sampling\..*`, "n|counts|classes|proportions|steps|threads|format|adapter|shard|finish|where", "they leave these options of a sampling at their defaults"},
 	{"retrain", "main.queue", "guidance|eta", "it leaves them at their defaults"},
 	{"coordinator|cluster (start|join)", `sampling\..*|jobs.CompleteRun|api.checkSource|runner.readReport`, ".*", "the sample or retrain that queued the job prints it"},
@@ -103,7 +108,7 @@ var unreachable = []struct{ commands, holders, flags, why string }{
 }
 
 // TestMessagesNameOnlyFlagsOfTheirCommand follows every command's code to all of its sentences. A flag there is
-// the command's own, or the sentence as it is printed says whose it is.
+// the command's own, or the sentence says whose it is.
 func TestMessagesNameOnlyFlagsOfTheirCommand(t *testing.T) {
 	t.Parallel()
 	code, commands, flagged := loadSource(t), reference.Commands(newRoot()), 0
@@ -119,9 +124,9 @@ func TestMessagesNameOnlyFlagsOfTheirCommand(t *testing.T) {
 				continue
 			}
 			flagged++
-			printed := attributeFlags(cmd, m.text)
 			for _, flag := range foreignFlags(cmd, m.text) {
-				if !slices.ContainsFunc(commands, func(owner *cobra.Command) bool { return owner.Flag(flag) != nil && mentions(printed, owner) }) && !isUnreachable(cmd, m, flag) {
+				if !slices.ContainsFunc(commands, func(owner *cobra.Command) bool { return owner.Flag(flag) != nil && mentions(m.text, owner) }) &&
+					!isUnreachable(cmd, m, flag) && !isOfWrapped(cmd, flag) {
 					t.Errorf("%s has no --%s, which %s names: %q", commandName(cmd), flag, m.holder, m.text)
 				}
 			}
@@ -130,6 +135,35 @@ func TestMessagesNameOnlyFlagsOfTheirCommand(t *testing.T) {
 	if flagged < 500 {
 		t.Errorf("%d messages with flags were found: the test sees little", flagged)
 	}
+}
+
+var (
+	commandLine = regexp.MustCompile("(?:'|`|  )(?:dploda|hf|git) [^'`\n]*|dploda init [^,;]*|gdcmconv \\S+")
+	flagName    = regexp.MustCompile(`(?:^|[ (])--([a-z][a-z-]*)`)
+)
+
+// foreignFlags are those that a message names outside a command line, and that the command lacks.
+func foreignFlags(cmd *cobra.Command, message string) (names []string) {
+	for _, m := range flagName.FindAllStringSubmatch(commandLine.ReplaceAllString(message, ""), -1) {
+		if name := m[1]; name != "help" && cmd.Flag(name) == nil && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// wraps lists the commands that carry out others with flags of their own choice, and pass on their messages.
+var wraps = map[string][]string{
+	"coordinator": {"run"}, "cluster start": {"coordinator", "worker", "run"}, "cluster join": {"coordinator", "worker", "run"},
+	"sites host": {"init", "submit"}, "sites join": {"sites host", "init", "submit"}, "sites approve": {"domain register"},
+	"sites rename": {"sites host"},
+}
+
+func isOfWrapped(cmd *cobra.Command, flag string) bool {
+	return slices.ContainsFunc(wraps[commandName(cmd)], func(name string) bool {
+		wrapped, _, _ := cmd.Root().Find(strings.Fields(name))
+		return wrapped.Flag(flag) != nil
+	})
 }
 
 // mentions reports that a text names a command, its group, or the service that it starts.

@@ -25,7 +25,7 @@ func privateComparison(t *testing.T) string {
 	}
 	path := filepath.Join(t.TempDir(), "grid.yaml")
 	text := fmt.Sprintf(`
-data: {kind: idx, class_names: [%s], nominal_size: 300}
+data: {kind: idx, class_names: [%s], nominal_size: 300, skip_checks: [noise]}
 base: %q
 privacy: {domain: patients}
 methods: [direct, lora, lora+mixture]

@@ -111,7 +111,7 @@ func folderConfig(t *testing.T, base string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "folder.yaml")
 	text := fmt.Sprintf(`name: folder
-data: {kind: folder, class_names: [éclair, Österreich, 犬, عربى], transform: {channels: rgb}, nominal_size: 40}
+data: {kind: folder, class_names: [éclair, Österreich, 犬, عربى], transform: {channels: rgb}, nominal_size: 40, skip_checks: [noise]}
 base: %s
 privacy: {domain: patients}
 adapter: {rank: 1}

@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inspect"
@@ -79,6 +81,9 @@ split. A run's config may then stand in the place of DIR.`,
 			end()
 			if err != nil {
 				return err
+			}
+			if facts, ok := v.(interface{ Advised() problem.List }); ok && facts.Advised() != nil {
+				text = strings.TrimSuffix(text, "\n") + flagsOf(cmd, facts.Advised()) + "\n"
 			}
 			return f.show(cmd, v, text)
 		},

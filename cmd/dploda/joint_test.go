@@ -90,7 +90,7 @@ func proposeJointRun(t *testing.T, prepare func(hospital) (flags []string), name
 	var proposing []*process
 	for _, name := range names {
 		h := hospital{t, name, t.TempDir()}
-		args := slices.Concat(verb, []string{h.path("cells"), "--site", name, "--nominal-size", "300", "--out", h.path("run.yaml")}, prepare(h))
+		args := slices.Concat(verb, []string{h.path("cells"), "--site", name, "--nominal-size", "300", "--skip-checks", "noise", "--out", h.path("run.yaml")}, prepare(h))
 		if !slices.Contains(args, "--cluster") {
 			args = h.with(args...)
 		}

@@ -14,7 +14,7 @@ import (
 
 // adviceConfig is a private run of a few steps.
 const adviceConfig = `name: n
-data: {kind: folder, folder: pictures, class_names: [basophil, platelet], nominal_size: 400, transform: {resize: [28, 28]}}
+data: {kind: folder, folder: pictures, class_names: [basophil, platelet], nominal_size: 400, transform: {resize: [28, 28]}, skip_checks: [noise]}
 privacy: {domain: pictures, epsilon: 4}
 direct: {image: [3, 28, 28]}
 finetune: {batch: 16, steps: 4}

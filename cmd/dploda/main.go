@@ -61,7 +61,8 @@ func execute(ctx context.Context, args []string) int {
 	if err == nil {
 		return exitOK
 	}
-	fmt.Fprintln(os.Stderr, "dploda:", nameConfig(called, attributeFlags(called, logs.Redact(inputs.ForOwner(err)))))
+	writeProblems(err)
+	fmt.Fprintln(os.Stderr, "dploda:", nameConfig(called, logs.Redact(inputs.ForOwner(err)+aboutFlags(called, err))))
 	if errors.Is(err, terminal.ErrUsage) {
 		return exitUsage
 	}

@@ -17,7 +17,7 @@ func TestTheSameImagesGetNoSecondBudget(t *testing.T) {
 	home, address := t.TempDir(), ownLoopback(7600)
 	writeTintedClasses(t, filepath.Join(home, "pictures"), 200)
 	const config = `name: n
-data: {kind: folder, folder: pictures, class_names: [basophil, platelet], nominal_size: 400, transform: {resize: [28, 28]}}
+data: {kind: folder, folder: pictures, class_names: [basophil, platelet], nominal_size: 400, transform: {resize: [28, 28]}, skip_checks: [noise]}
 privacy: {domain: pictures, epsilon: 8}
 direct: {image: [3, 28, 28]}
 finetune: {batch: 16, steps: 2}

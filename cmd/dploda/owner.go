@@ -10,6 +10,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/watch"
@@ -42,7 +43,7 @@ func ownerReadsStderr() bool {
 const notShown = "shown only at a terminal, or with " + ownerNotesVariable + "=stderr"
 
 func (n *ownerNotes) tell(text string) {
-	switch text = attributeFlags(n.cmd, text); {
+	switch {
 	case n.print && n.asJSON:
 		l := &jsonLines{out: os.Stderr}
 		l.write(map[string]string{"event": "owner", "text": terminal.OwnersEyes + text})
@@ -74,5 +75,18 @@ func (n *ownerNotes) redact(err error) error {
 	if n.print || !errors.As(err, &private) {
 		return err
 	}
-	return fmt.Errorf("%s\nThe details, for the owner of the images, are %s", terminal.Harmless(private.Summary), n.save(attributeFlags(n.cmd, private.Detail)))
+	var problems problem.List
+	errors.As(err, &problems)
+	where := n.save(private.Detail + flagsOf(n.cmd, problems))
+	text := fmt.Sprintf("%s\nThe details, for the owner of the images, are %s", terminal.Harmless(private.Summary), where)
+	return summary{text, problems.Redacted()}
 }
+
+// summary is a refusal without its private details.
+type summary struct {
+	text     string
+	problems problem.List
+}
+
+func (s summary) Error() string { return s.text }
+func (s summary) Unwrap() error { return s.problems }

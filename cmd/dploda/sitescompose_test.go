@@ -16,7 +16,7 @@ func TestAnotherSitesNameWritesNoKey(t *testing.T) {
 	t.Parallel()
 	own, err := config.ParseRun("run.yaml", []byte(`name: cells
 base: builtin:demo
-data: {kind: folder, class_names: [cyst, tumor], nominal_size: 600}
+data: {kind: folder, class_names: [cyst, tumor], nominal_size: 600, skip_checks: [noise]}
 privacy: {domain: cells, epsilon: 3, delta: 1e-5}
 `), nil)
 	if err != nil {

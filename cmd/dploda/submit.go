@@ -20,6 +20,7 @@ import (
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/setup/draft"
 	"github.com/dploda/dploda/internal/setup/forecast"
+	"github.com/dploda/dploda/internal/setup/preflight"
 	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/stored"
@@ -298,6 +299,11 @@ func (f *submitFlags) clearWay(cmd *cobra.Command, c *api.Client, q *submission)
 		}
 	}
 	if f.run == "" && q.spec != nil && !q.spec.Data.Public {
+		if p, err := runplan.Resolve(q.spec); err == nil { // else the job itself says what is wrong
+			if err := preflight.CheckNoise(p); err != nil {
+				return err
+			}
+		}
 		if err := f.checkBudget(cmd, c, q.spec, replaced); err != nil {
 			return err
 		}

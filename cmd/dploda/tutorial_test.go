@@ -44,7 +44,7 @@ func TestTutorial(t *testing.T) {
 	}
 	var output strings.Builder
 	page := string(read(t, root, "docs", "tutorial.md"))
-	page = regexp.MustCompile(`--nominal-size \d+`).ReplaceAllString(page, "--nominal-size 1500") // near enough to 400
+	page = regexp.MustCompile(`--nominal-size \d+`).ReplaceAllString(page, "--nominal-size 1500 --skip-checks noise") // near enough to 400
 	_, page, found := strings.Cut(page, "python examples/get_cells.py cells\n```")
 	if !found || !exists(root, "examples/get_cells.py") {
 		t.Fatal("the tutorial does not get its images from examples/get_cells.py")

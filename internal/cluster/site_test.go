@@ -273,7 +273,7 @@ evaluate: {epochs: 1, batch: 8}
 %s
 `, base, steps, workers)
 	if s.domain != "" {
-		config = strings.Replace(config, "public: true, ", "", 1) + "privacy: {domain: " + s.domain + "}\n"
+		config = strings.Replace(config, "public: true, ", "skip_checks: [noise], ", 1) + "privacy: {domain: " + s.domain + "}\n"
 	}
 	j, err := s.client.Submit(s.t.Context(), api.SubmitRequest{Job: id, Kind: jobs.Run, Config: config, Data: data})
 	if err != nil {

@@ -9,10 +9,15 @@ const (
 	CheckMasks       = "masks"
 	CheckScouts      = "scouts"
 	CheckGrouping    = "grouping"
+	CheckPeople      = "people"
+	CheckCopies      = "copies"
+	CheckDelta       = "delta"
+	CheckNoise       = "noise"
 )
 
 func (d *Data) checkSkipped(c *checker) {
 	for _, name := range d.SkipChecks {
-		c.oneOf("data.skip_checks", name, CheckBlank, CheckNominalSize, CheckEmptyClass, CheckUnitNames, CheckMasks, CheckScouts, CheckGrouping)
+		c.oneOf("data.skip_checks", name, CheckBlank, CheckNominalSize, CheckEmptyClass, CheckUnitNames, CheckMasks, CheckScouts,
+			CheckGrouping, CheckPeople, CheckCopies, CheckDelta, CheckNoise)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
@@ -27,13 +28,17 @@ type Known = dataset.Known
 // checks which units they belong to. value encodes as JSON, and text has the same facts for people. It decodes every
 // image and writes no file. What it returns is for the owner of the images alone, and says so.
 func GroupedData(dir string, known dataset.Known, g dataset.Grouping) (value any, text string, err error) {
-	known.Grouped, known.Units = g != dataset.Grouping{}, g
+	known.FindPeople = g == dataset.Grouping{}
+	known.Units = g
 	found, err := dataset.SurveyAs(dir, known)
 	if err != nil {
 		return nil, "", err
 	}
 	f := &dataFacts{Notice: ownersNotice, Found: found, Problems: found.Problems()}
-	if known.Grouped || known.Slices.Count > 0 {
+	for _, p := range found.People {
+		f.Problems = append(f.Problems, p.Detail())
+	}
+	if !known.FindPeople || known.Slices.Count > 0 {
 		units, err := g.Foresee(sourceOf(found))
 		if err != nil {
 			return nil, "", err
@@ -48,6 +53,9 @@ func GroupedData(dir string, known dataset.Known, g dataset.Grouping) (value any
 	}
 	return f, terminal.Harmless(f.text()), nil
 }
+
+// Advised returns the problems that come with settings, whose flags the command line names.
+func (f *dataFacts) Advised() problem.List { return f.People }
 
 // mostPairs of equal images are printed: a folder that holds another one's copy has thousands.
 const mostPairs = 20

@@ -55,7 +55,7 @@ func ListConfig(d config.Data, folder string) (value any, text string, err error
 
 // ListFolder is ListConfig for the layout that init would propose.
 func ListFolder(dir string, known Known, g dataset.Grouping) (value any, text string, err error) {
-	known.Grouped, known.Units = g != dataset.Grouping{}, g
+	known.Units = g
 	found, err := dataset.SurveyAs(dir, known)
 	if err != nil {
 		return nil, "", err

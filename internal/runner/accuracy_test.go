@@ -16,7 +16,7 @@ import (
 // more than 20 off with probability below 1e-5.
 func TestTheScoreAgreesWithTheOwnersExactAccuracy(t *testing.T) {
 	t.Parallel()
-	spec := directSpec(t, "public: true", "public: false", "{epsilon: 8}", "{epsilon: 20, domain: tiny}", "size: 300", "size: 100", "batch: 180", "batch: 60", "count: 4", "count: 1")
+	spec := directSpec(t, "public: true", "skip_checks: [noise]", "{epsilon: 8}", "{epsilon: 20, domain: tiny}", "size: 300", "size: 100", "batch: 180", "batch: 60", "count: 4", "count: 1")
 	o := onPrivate(t, barred(t, 300, 1))
 	report, err := Run(t.Context(), spec, o, nil)
 	must(t, err)

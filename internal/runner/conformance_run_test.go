@@ -34,7 +34,7 @@ func eachExample(t *testing.T, test func(*testing.T, *config.RunSpec, phase.Info
 	eachMethod(t, func(t *testing.T, s *subject) {
 		text := fileOf(t, s.testdata("conformance.yaml"))
 		if !bytes.Contains(text, []byte("\ndata:")) {
-			text = append(text, "\ndata: {kind: idx, class_names: [a, b, c], nominal_size: 300, skip_checks: [empty_class]}"...)
+			text = append(text, "\ndata: {kind: idx, class_names: [a, b, c], nominal_size: 300, skip_checks: [empty_class, noise]}"...)
 		}
 		spec, err := config.ParseRun(s.testdata("conformance.yaml"), append(text, `
 privacy: {domain: tiny, epsilon: 20}

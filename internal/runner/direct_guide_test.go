@@ -45,7 +45,7 @@ func TestADirectGuideLearnsAlikeOnAnyWorkers(t *testing.T) {
 
 func TestADirectGuideGetsWhatTheScoreLeaves(t *testing.T) {
 	t.Parallel()
-	spec := directGuideSpec(t, "public: true", "public: false", "{epsilon: 8}", "{epsilon: 8, domain: tiny}", "count: 4", "count: 1")
+	spec := directGuideSpec(t, "public: true", "skip_checks: [noise]", "{epsilon: 8}", "{epsilon: 8, domain: tiny}", "count: 4", "count: 1")
 	o := RunOptions{Out: t.TempDir(), State: registered(t, 8, 1e-5), Data: barredFolder(t)}
 	f, err := forecast.New(t.Context(), spec, forecast.Options{Epsilons: []float64{8}, Measure: 40 * time.Millisecond, State: o.State})
 	must(t, err)

@@ -129,7 +129,7 @@ func TestAScoreIsChargedAndNothingElseIsCounted(t *testing.T) {
 
 // TestAShareDoesNotExcuseADomainsDelta: 1e-2 is below one over the share's 30, and not over the 300.
 func TestAShareDoesNotExcuseADomainsDelta(t *testing.T) {
-	spec := directSpec(t, "public: true", "public: false", "{epsilon: 8}", "{epsilon: 8, domain: tiny}", "score: {held_out: 0.4, epsilon: 3}", "data_share: 0.1", "batch: 180", "batch: 30")
+	spec := directSpec(t, "public: true", "skip_checks: [noise]", "{epsilon: 8}", "{epsilon: 8, domain: tiny}", "score: {held_out: 0.4, epsilon: 3}", "data_share: 0.1", "batch: 180", "batch: 30")
 	_, err := Run(t.Context(), spec, RunOptions{Out: t.TempDir(), State: registered(t, 8, 1e-2), Data: barredFolder(t)}, nil)
 	if err == nil || !strings.Contains(err.Error(), "one of the 300 declared") {
 		t.Error(err)

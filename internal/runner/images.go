@@ -3,7 +3,6 @@ package runner
 import (
 	"cmp"
 	"context"
-	"fmt"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
@@ -96,7 +95,6 @@ func checkImages(s *session, source rundata.Source, data *rundata.Data, test dat
 	if opened, ok := data.Train.Images.(*dataset.Opened); ok && s.opts.Owner != nil {
 		s.opts.tellOwner(opened.Remarks(data.Train.Units))
 	}
-	s.opts.tellOwner(warnOfDelta(s.Plan, data.Train.Units))
 	if err := rundata.CheckShape(s.Plan, "images", data.Train.Images); err != nil {
 		return err
 	}
@@ -114,6 +112,7 @@ func checkNewImages(resolved *runplan.Plan, opts RunOptions, source rundata.Sour
 		return nil
 	}
 	training := data.Preflight(resolved.Spec)
+	training.Plan = resolved
 	warnings, err := training.Check()
 	if err != nil {
 		return err
@@ -143,16 +142,6 @@ func refuseSecondBudget(s *session, likenesses func(key []byte) ([]tags.Tag, err
 		return nil // without a home folder there are no default ledgers
 	}
 	return statedir.Others{State: state}.RefuseImages(likenesses)
-}
-
-// warnOfDelta warns if δ ≥ 1/n. The config's own check knows only the declared n.
-func warnOfDelta(resolved *runplan.Plan, units *dataset.Units) []string {
-	delta := resolved.Spec.Privacy.Delta
-	if resolved.Spec.Data.Public || delta*float64(units.Len()) < 1 {
-		return nil
-	}
-	return []string{fmt.Sprintf("WARNING: there are so many more %ss than data.nominal_size declares that privacy.delta, "+
-		"%g, allows one of them to be published: choose one well below one over their number", resolved.LedgerUnit(), delta)}
 }
 
 // tellOwner passes remarks on private images to their owner, if anybody listens.

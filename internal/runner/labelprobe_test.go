@@ -35,6 +35,7 @@ name: labels
 data:
   kind: folder
   nominal_size: 180
+  skip_checks: [noise]
   class_names: [a, b, c]
   table: {file: labels.csv, image: image, label: bar}
   split: {train: ., test_column: part, test_values: [test]}

@@ -20,7 +20,7 @@ import (
 // Training and score each cost nearly all of a domain's ε. One of the score's releases is lost.
 func TestAParallelScoreTakesNothingFromTraining(t *testing.T) {
 	t.Parallel()
-	spec := directSpec(t, "public: true", "public: false", "{epsilon: 8}", "{epsilon: 8, domain: tiny}", "epsilon: 3", "parallel: true")
+	spec := directSpec(t, "public: true", "skip_checks: [noise]", "{epsilon: 8}", "{epsilon: 8, domain: tiny}", "epsilon: 3", "parallel: true")
 	r, err := runplan.Resolve(spec)
 	must(t, err)
 	for _, m := range r.Mechanisms {

@@ -33,7 +33,7 @@ func TestTheCheckRefusesOnlyNewRuns(t *testing.T) {
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	spec.Data.SkipChecks, opts.Spent = []string{config.CheckNominalSize}, func(ledger.View) { stop() }
+	spec.Data.SkipChecks, opts.Spent = []string{config.CheckNominalSize, config.CheckNoise}, func(ledger.View) { stop() }
 	if _, err := Run(ctx, spec, opts, nil); !errors.Is(err, context.Canceled) {
 		t.Fatalf("overruled and stopped: %v", err)
 	}

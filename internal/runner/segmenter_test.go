@@ -44,6 +44,7 @@ name: regions
 data:
   kind: folder
   nominal_size: 200
+  skip_checks: [noise]
   class_names: [images]
   split: {train: train, test: [test]}
   paths: "**"

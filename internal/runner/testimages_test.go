@@ -16,7 +16,7 @@ import (
 // The counts' noise is below 4, so they are more than 25 off with probability below 1e-8.
 func TestTestImagesAreScoredAsPrivateOnes(t *testing.T) {
 	t.Parallel()
-	spec := directSpec(t, "public: true", "public: false", "{epsilon: 8}", "{epsilon: 20, domain: tiny}",
+	spec := directSpec(t, "public: true", "skip_checks: [noise]", "{epsilon: 8}", "{epsilon: 20, domain: tiny}",
 		"held_out: 0.4", "test_images: true", "batch: 180, steps: 10", "batch: 300, steps: 1", "count: 4", "count: 1")
 	o, test := onPrivate(t, barred(t, 300, 1)), barred(t, 180, 2)
 	if _, err := Run(t.Context(), spec, o, nil); err == nil || !strings.Contains(err.Error(), "score.test_images") {

@@ -103,7 +103,7 @@ const tinyMixture = "mixture: {share: 0.1, components: 1}"
 
 const tinyRunConfig = `
 name: tiny
-data: {kind: idx, class_names: [a, b, c], nominal_size: 60}
+data: {kind: idx, class_names: [a, b, c], nominal_size: 60, skip_checks: [noise]}
 base: %s
 privacy: {domain: tiny, epsilon: 8.2, delta: 1e-5}
 ` + tinyMixture + `

@@ -86,19 +86,6 @@ func TestWorkersHoldTheCoordinatorsUnits(t *testing.T) {
 	}
 }
 
-// TestTheOwnerIsToldOfALargeDelta: the config holds δ against the declared number of units, the
-// owner alone against the true one.
-func TestTheOwnerIsToldOfALargeDelta(t *testing.T) {
-	for delta, want := range map[string]bool{"0.016": false, "0.017": true} { // of 60 images
-		r := tinyRun(t, "nominal_size: 60", "nominal_size: 16", "delta: 1e-5", "delta: "+delta)
-		r.data.Train.Units = dataset.EachImage(60)
-		told := strings.Join(warnOfDelta(r.Plan, r.data.Train.Units), "")
-		if (told != "") != want || strings.Contains(told, "60") {
-			t.Errorf("of δ %s the owner is told: %s", delta, told)
-		}
-	}
-}
-
 // TestARunThatCountedAPersonTwice does not go on: its units are not those of today. Its owner learns what to do.
 func TestARunThatCountedAPersonTwice(t *testing.T) {
 	r := tinyRun(t)

@@ -85,7 +85,7 @@ class Pairs(Case):
     def test_masks_in_and_out(self) -> None:
         synth = dploda.Synthesizer("pairs", epsilon=20, nominal_size=100, class_names=None, encoder="none", state=self.work / "state", base="builtin:demo",
                                    score=None, sample__images=16, guide__steps=5, finetune__steps=2, evaluate={"classifiers": []})
-        synth.fit(IMAGES, masks=MASKS, kinds=KINDS)
+        synth.fit(IMAGES, masks=MASKS, kinds=KINDS, skip_checks="noise")
         self.assertEqual(synth.share.statement()["settings_declared_public"]["region_kinds"], KINDS)
         images, masks = synth.sample(16, where={"tumour": True})
         self.assertTrue(masks.shape == images.shape[:3] and (masks == 1).any((1, 2)).all())

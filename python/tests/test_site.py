@@ -15,7 +15,7 @@ IMAGES = np.random.default_rng(2).integers(0, 256, (2, 120, 28, 28), dtype=np.ui
 LABELS = np.arange(120) % 2
 PATIENTS = [f"secret-{i // 2}" for i in range(120)]
 CLASSES = {"north": ["cyst", "tumour"], "south": ["clear", "tumor"]}
-OWN: dict[str, Any] = {"nominal_size": 60, "progress": False, "evaluate": {"classifiers": []}}
+OWN: dict[str, Any] = {"nominal_size": 60, "progress": False, "data__skip_checks": ["noise"], "evaluate": {"classifiers": []}}
 JOINT: dict[str, Any] = {"base": "builtin:demo", "finetune": {"batch": 8, "steps": 3}, "sample": {"images": 6, "steps": 2}}
 PATIENCE = 120  # seconds
 

@@ -30,6 +30,7 @@ PATIENTS = [f"secret-{i // 2}" for i in range(120)]
 QUICK: dict[str, Any] = {
     "epsilon": 2, "nominal_size": 100, "class_names": NAMES, "base": "builtin:demo", "mixture": None, "guide": None, "prototypes": None,
     "finetune": {"batch": 8, "time_range": None}, "finetune__steps": 2, "sample": {"images": 6, "steps": 2}, "evaluate": {"classifiers": []},
+    "data__skip_checks": ["noise"],
 }
 
 

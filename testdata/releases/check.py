@@ -131,6 +131,7 @@ class Store:
             "PYTHON": sys.executable,
             "PYTHONPATH": str(HERE.parents[1] / "python/src"),
             "NO_PROXY": "127.0.0.1",
+            "DPLODA_DATA_SKIP_CHECKS": "[noise]",  # new runs on the stored domains are tiny
             "DPLODA_PAGE": "off",
         }
 

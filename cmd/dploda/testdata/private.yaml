@@ -1,6 +1,6 @@
 # The same on files whose images nobody declared public.
 name: private
-data: {kind: idx, nominal_size: 300, class_names: [cross, crescent, triangle, ring, spiral, arrow, star, hourglass, square, heart]}
+data: {kind: idx, nominal_size: 300, class_names: [cross, crescent, triangle, ring, spiral, arrow, star, hourglass, square, heart], skip_checks: [noise]}
 privacy: {domain: patients}
 mixture: {format: 3, share: 0.2, components: 1}
 adapter: {rank: 1}

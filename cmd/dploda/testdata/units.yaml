@@ -1,6 +1,6 @@
 # The private images of 60 people, five each.
 name: units
-data: {kind: idx, units: people.csv, nominal_size: 60, class_names: [cross, crescent, triangle, ring, spiral, arrow, star, hourglass, square, heart]}
+data: {kind: idx, units: people.csv, nominal_size: 60, class_names: [cross, crescent, triangle, ring, spiral, arrow, star, hourglass, square, heart], skip_checks: [noise]}
 mixture: {format: 3, share: 0.2, components: 1}
 privacy: {domain: people}
 adapter: {rank: 1}

@@ -72,7 +72,7 @@ func (c Collection) Init(ctx context.Context, dir string, present []bool) (*conf
 		return nil, err
 	}
 	o := draft.Options{
-		Epsilon: c.Epsilon, Delta: c.Delta, Nominal: c.Nominal, Size: c.Side, ScoreOn: "held-out", SkipChecks: config.CheckNominalSize,
+		Epsilon: c.Epsilon, Delta: c.Delta, Nominal: c.Nominal, Size: c.Side, ScoreOn: "held-out", SkipChecks: skippedChecks,
 		Known: &dataset.Known{Classes: all.Classes(), Labels: survey.Labels{Columns: []string{"shape"}}},
 	}
 	if c.Patients {
@@ -140,3 +140,6 @@ func writeEncoder(dir string) error {
 	}
 	return err
 }
+
+// skippedChecks protect a user's budget and people. An audit has neither, and chooses its sizes and images itself.
+const skippedChecks = config.CheckNominalSize + "," + config.CheckNoise + "," + config.CheckCopies + "," + config.CheckPeople

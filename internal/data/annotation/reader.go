@@ -135,7 +135,7 @@ func (r *Reader) Locate(image string) (l Location, _ error) {
 	if l.Files != nil {
 		return l, nil
 	}
-	return l, fmt.Errorf("%w (%s): add it or, if such images show no region, say --unannotated empty (data.annotations.missing)", ErrMissing, tried)
+	return l, fmt.Errorf("%w (%s): add it or, if such images show no region, say data.annotations.missing: empty (--unannotated empty of 'dploda init')", ErrMissing, tried)
 }
 
 var (

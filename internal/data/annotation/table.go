@@ -32,7 +32,7 @@ func (r *Reader) readTable(c *collection, file string) error {
 	at := map[string]int{}
 	for i, name := range slices.Concat([]string{columns.Kind, columns.Rotation, columns.Image}, columns.Box, columns.Size) {
 		if at[name] = t.Column(name); at[name] < 0 && name != "" || i > 1 && name == "" {
-			return fmt.Errorf("has no column %q: correct data.annotations.columns (--box-columns)", name)
+			return fmt.Errorf("has no column %q: correct data.annotations.columns (--box-columns of 'dploda init')", name)
 		}
 	}
 	for row, err := range t.Rows {

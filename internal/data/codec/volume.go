@@ -39,7 +39,7 @@ type volume struct {
 
 // needsSlices refuses a volume where no slices are declared.
 func needsSlices(what string) error {
-	return errors.New(what + ": say with --slices N (data.slices.count) how many slices of each volume to read; the volume is then the unit")
+	return errors.New(what + ": say with data.slices.count (--slices N of 'dploda init') how many slices of each volume to read; the volume is then the unit")
 }
 
 // UseSlices is Use for each declared slice of a volume. Any other image is one slice.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/testfiles"
 )
 
@@ -29,9 +30,12 @@ func TestUnitsInNames(t *testing.T) {
 		for i := range 18 {
 			images = append(images, datadir.File{Path: fmt.Sprintf(format, i/3, i%3, i), Class: i / 9})
 		}
-		got := strings.Join(UnitsInNames(images), "")
-		if want == "" && got != "" || want != "" && !(strings.Contains(got, "'"+want+"'") && strings.Contains(got, "6 people")) {
+		got := UnitsInNames(images, eachAlone(images)).Detail()
+		if want == "" && got != "" || want != "" && !(strings.Contains(got, want) && strings.Contains(got, "6 people")) {
 			t.Errorf("%s: want %q, got %s", format, want, got)
+		}
+		if found := UnitsInNames(images, make([]int, len(images))); found != nil {
+			t.Errorf("%s, in one unit already: %s", format, found.Detail())
 		}
 	}
 }
@@ -43,8 +47,8 @@ func TestUnitsInIrregularNames(t *testing.T) {
 		tiles = append(tiles, datadir.File{Path: fmt.Sprintf("1%04X_HE-%02d_%d.tif", random.IntN(1<<16), i%10, i)})
 		cells = append(cells, datadir.File{Path: fmt.Sprintf("%s_%d.png", []string{"C4", "C47thin", "C47thinOlympus"}[i%3], i)})
 	}
-	for want, images := range map[string][]datadir.File{"suggest 10 people": tiles, "takes C47thin and C47thinOlympus for two": cells} {
-		if got := strings.Join(UnitsInNames(images), ""); !strings.Contains(got, want) {
+	for want, images := range map[string][]datadir.File{"(10 people": tiles, "takes C47thin and C47thinOlympus for two": cells} {
+		if got := UnitsInNames(images, eachAlone(images)).Detail(); !strings.Contains(got, want) {
 			t.Errorf("want %q, got %s", want, got)
 		}
 	}
@@ -76,4 +80,31 @@ func TestAnnotationsAreNoClasses(t *testing.T) {
 			t.Errorf("%s: %+v, %v", c.file, p, err)
 		}
 	}
+}
+
+func TestNoPatternIsAdvisedThatJoinsStrangers(t *testing.T) {
+	for _, odd := range []string{"Glaucoma_%03d.jpg", "_%d_left.jpg", "2019_%03d.jpg", ""} {
+		var images []datadir.File
+		for i := range 120 {
+			name := fmt.Sprintf("%d_%s.jpg", 1100+i/2, []string{"left", "right"}[i%2])
+			if i >= 90 && odd != "" {
+				name = fmt.Sprintf(odd, i)
+			}
+			images = append(images, datadir.File{Path: name})
+		}
+		found, want := UnitsInNames(images, eachAlone(images)), problem.Setting{Key: "data.units"}
+		if odd == "" || odd[0] == '_' {
+			want = problem.Setting{Key: "data.unit_pattern", Value: "UNIT_*"}
+		}
+		if len(found) != 1 || found[0].Settings[0] != want {
+			t.Errorf("among %q: %s", odd, found.Detail())
+		}
+	}
+}
+
+func eachAlone(images []datadir.File) (units []int) {
+	for i := range images {
+		units = append(units, i)
+	}
+	return units
 }

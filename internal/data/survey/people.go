@@ -5,11 +5,12 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/table"
-	"github.com/dploda/dploda/internal/display/terminal"
 )
 
 // Grouping is the unit of each file of a listing.
@@ -18,13 +19,19 @@ type Grouping struct {
 	Declared bool
 }
 
-// People tells of tables and folders that seem to name people whose images lie in several units.
-func People(y layout.Layout, dir string, l *layout.Listing, g Grouping) []string {
-	if remarks := g.peopleInTables(y, dir, l); remarks != nil {
-		return remarks
+// People finds tables and folders that seem to name people whose images lie in several units.
+func People(y layout.Layout, dir string, l *layout.Listing, g Grouping) problem.List {
+	if found := g.peopleInTables(y, dir, l); found != nil {
+		return found
 	}
 	return g.peopleInFolders(l, y.Table.Folder)
 }
+
+// Phrases that all signs of people share.
+const (
+	LessThanEpsilon = "and a person in several units is protected less than ε says"
+	CountUnits      = "; data.nominal_size then counts units"
+)
 
 // divided names two files of one person and two units, given each file's person or "". It is "" if there are none.
 func (g Grouping) divided(l *layout.Listing, people []string) string {
@@ -61,7 +68,7 @@ func cellsOf(t *table.Table, column int) (cells []string) {
 	return cells
 }
 
-func (g Grouping) peopleInTables(y layout.Layout, dir string, l *layout.Listing) (remarks []string) {
+func (g Grouping) peopleInTables(y layout.Layout, dir string, l *layout.Listing) (found problem.List) {
 	t, err := layout.Open(y, dir)
 	if err != nil {
 		return nil // it was listed before
@@ -91,12 +98,17 @@ func (g Grouping) peopleInTables(y layout.Layout, dir string, l *layout.Listing)
 			}
 			if example := g.divided(l, valuesOfImages(rows, spec, column, paths)); example != "" {
 				told[name] = true
-				remarks = append(remarks, fmt.Sprintf("%s has a column %q, in which several images have the same value, such as %s: if that is one person, say so with data.units: %[1]s and data.unit_column: %[2]s "+
-					"(--units %[4]s --unit-column %[5]s of 'dploda init'); the promise then covers a person, and data.nominal_size counts persons", spec.File, name, example, terminal.Quote(spec.File), terminal.Quote(name)))
+				found = append(found, problem.Problem{
+					Cause:    "several images have the same value in a column that seems to name people, " + LessThanEpsilon,
+					Evidence: fmt.Sprintf("the column %q of %s, such as %s", name, spec.File, example),
+					Remedy:   "make that column the unit with data.units and data.unit_column" + CountUnits,
+					Settings: []problem.Setting{{Key: "data.units", Value: spec.File}, {Key: "data.unit_column", Value: name}},
+					Minor:    g.Declared,
+				})
 			}
 		}
 	}
-	return remarks
+	return found
 }
 
 // valuesOfImages is each image's value in a column, or "".
@@ -123,7 +135,7 @@ func valuesOfImages(rows *table.Table, spec layout.Table, column int, paths []st
 }
 
 // peopleInFolders speaks of the highest level whose folders are called like people, or have a row each.
-func (g Grouping) peopleInFolders(l *layout.Listing, withRows int) (remarks []string) {
+func (g Grouping) peopleInFolders(l *layout.Listing, withRows int) (found problem.List) {
 	classes := map[string]bool{}
 	for _, name := range l.Classes {
 		classes[name] = true
@@ -146,11 +158,16 @@ func (g Grouping) peopleInFolders(l *layout.Listing, withRows int) (remarks []st
 		more = len(candidate) > 1
 		likely := level == withRows || ArePeople(names, within) || !g.Declared && haveLongNumbers(names)
 		if example := g.divided(l, people); example != "" && likely && len(names) > 1 && 2*within > len(people) {
-			remarks = []string{fmt.Sprintf("the folders suggest %d people or objects with several images each, such as %s: a person is then protected less than ε says; "+
-				"data.unit_folder: %d (--unit-folder %[3]d of 'dploda init') makes such a folder the unit, and data.nominal_size then counts units", len(names), example, level)}
+			found = problem.List{{
+				Cause:    "the folders suggest people or objects with several images each, " + LessThanEpsilon,
+				Evidence: fmt.Sprintf("%d people, such as %s", len(names), example),
+				Remedy:   "make such a folder the unit with data.unit_folder" + CountUnits,
+				Settings: []problem.Setting{{Key: "data.unit_folder", Value: strconv.Itoa(level)}},
+				Minor:    g.Declared,
+			}}
 		}
 	}
-	return remarks
+	return found
 }
 
 var (

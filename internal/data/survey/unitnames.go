@@ -11,10 +11,12 @@ import (
 
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 )
 
-// UnitsInNames proposes a unit pattern where the names of files suggest several images a person.
-func UnitsInNames(images []datadir.File) []string {
+// UnitsInNames proposes a unit pattern where the names of files suggest that a person lies in several of the
+// files' present units.
+func UnitsInNames(images []datadir.File, present []int) problem.List {
 	const samples = 5 // an odd file should not decide which patterns are tried
 	var tried []string
 	for i := range min(samples, len(images)) {
@@ -23,13 +25,30 @@ func UnitsInNames(images []datadir.File) []string {
 				continue
 			}
 			tried = append(tried, pattern)
-			if units, example := groupsOf(images, pattern); len(units) > 0 {
-				return []string{fmt.Sprintf("the file names suggest %d people or objects with several images each, such as %s: each image is protected on its own, and a person less than ε says; --unit-pattern '%s' (data.unit_pattern) makes that part of the name the unit, and data.nominal_size then counts units%s",
-					len(units), example, pattern, spellings(units))}
+			if units, example := groupsOf(images, present, pattern); len(units) > 0 {
+				return problem.List{proposePattern(pattern, units, example)}
 			}
 		}
 	}
 	return nil
+}
+
+// proposePattern advises a pattern that gives each unit so many files, unless it would make one unit of strangers.
+func proposePattern(pattern string, units map[string]int, example string) problem.Problem {
+	p := problem.Problem{
+		Cause:    "the file names suggest people or objects with several images each, " + LessThanEpsilon,
+		Evidence: fmt.Sprintf("%d people, such as %s", len(units), example),
+	}
+	if merged := MergedUnit(units); merged != "" {
+		p.Evidence += fmt.Sprintf("; a pattern would make one person of the %d files with %s", units[merged], merged)
+		p.Remedy = "the names have several forms, so list each file's person in a table, and name it in data.units" + CountUnits
+		p.Settings = problem.Keys("data.units")
+		return p
+	}
+	p.Evidence += spellings(slices.Sorted(maps.Keys(units)))
+	p.Remedy = "make that part of the name the unit with data.unit_pattern" + CountUnits
+	p.Settings = []problem.Setting{{Key: "data.unit_pattern", Value: pattern}}
+	return p
 }
 
 var (
@@ -58,9 +77,9 @@ func unitPatternsOf(file string) (patterns []string) {
 	return patterns
 }
 
-// groupsOf returns the sorted units that a pattern makes and names two images of one. It returns none unless
+// groupsOf counts the files of each unit that a pattern makes, and names two of one. It returns none unless
 // most names match and the units are plausible: neither single images, nor days, nor the classes.
-func groupsOf(images []datadir.File, pattern string) (units []string, example string) {
+func groupsOf(images []datadir.File, present []int, pattern string) (units map[string]int, example string) {
 	p, err := layout.ParseUnitPattern(pattern)
 	if err != nil {
 		return nil, ""
@@ -69,18 +88,19 @@ func groupsOf(images []datadir.File, pattern string) (units []string, example st
 		unit  string
 		class int
 	}
-	names, classes, first, matched := map[string]bool{}, map[int]bool{}, map[group]string{}, 0
-	for _, f := range images {
+	names, classes, first, matched := map[string]int{}, map[int]bool{}, map[group]int{}, 0
+	for i, f := range images {
 		g := group{p.Match(f.Path), f.Class}
 		if g.unit == "" || dateInName.MatchString(g.unit) || onlyAPart.MatchString(g.unit) {
 			continue
 		}
 		matched++
-		names[g.unit], classes[g.class] = true, true
+		names[g.unit]++
+		classes[g.class] = true
 		if other, ok := first[g]; !ok {
-			first[g] = f.Path
-		} else if example == "" {
-			example = other + " and " + f.Path
+			first[g] = i
+		} else if example == "" && present[other] != present[i] {
+			example = images[other].Path + " and " + f.Path
 		}
 	}
 	named := strings.Trim(strings.Replace(pattern, "UNIT", "", 1), "*-_ ") != ""
@@ -88,7 +108,7 @@ func groupsOf(images []datadir.File, pattern string) (units []string, example st
 	if example == "" || 2*matched < len(images) || len(names) < 2 || !named && (byChance || len(names) <= len(classes)) {
 		return nil, ""
 	}
-	return slices.Sorted(maps.Keys(names)), example
+	return names, example
 }
 
 // spellings warns if one of the sorted units is another with a word appended.
@@ -96,7 +116,7 @@ func spellings(units []string) string {
 	for _, unit := range units {
 		for i, r := range unit {
 			if _, found := slices.BinarySearch(units, unit[:i]); found && !unicode.IsDigit(r) {
-				return fmt.Sprintf("; it takes %s and %s for two, so if they are one, rename the files or list the units in a table (--units)", unit[:i], unit)
+				return fmt.Sprintf("; the pattern takes %s and %s for two, so if they are one, rename the files", unit[:i], unit)
 			}
 		}
 	}

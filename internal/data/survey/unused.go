@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/data/archive"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
@@ -198,26 +199,37 @@ func inventory(files []datadir.File) string {
 
 var lastEnding = regexp.MustCompile(`(\.[a-z]+\.gz|\.[^./]*)$`)
 
-// Copies tells of files whose names show them to be versions of one photograph.
-func Copies(images []string) []string {
-	first := map[string]string{}
-	n, example := 0, ""
-	for _, at := range images {
-		stem := layout.Stem(path.Base(at))
-		original := path.Join(path.Dir(at), copyMark.ReplaceAllString(stem, ""))
-		other, ok := first[original]
-		if !ok {
-			first[original] = at
-		} else if copyMark.MatchString(stem) || copyMark.MatchString(layout.Stem(path.Base(other))) {
+// Copies counts the files whose names show them to be versions of a photograph in another unit, and names one pair.
+func Copies(images []string, units []int) (n int, example string) {
+	const mostVersions = 100 // more are unrelated files with a common name, as img_UUID.png
+	versions := map[string][]int{}
+	original := func(at string) string {
+		return path.Join(path.Dir(at), copyMark.ReplaceAllString(layout.Stem(path.Base(at)), ""))
+	}
+	marked := func(i int) bool { return copyMark.MatchString(layout.Stem(path.Base(images[i]))) }
+	var originals []string
+	for i, at := range images {
+		originals = append(originals, original(at))
+		versions[originals[i]] = append(versions[originals[i]], i)
+	}
+	for i, name := range originals {
+		first := versions[name][0]
+		if units[i] != units[first] && len(versions[name]) <= mostVersions && (marked(i) || marked(first)) {
 			n++
-			example = cmp.Or(example, other+" and "+at)
+			example = cmp.Or(example, images[first]+" and "+images[i])
 		}
 	}
-	if n == 0 {
-		return nil
+	return n, example
+}
+
+// AugmentedCopies describes what Copies has found.
+func AugmentedCopies(n int, example string) problem.Problem {
+	return problem.Problem{
+		Cause:    "files are called like an augmented copy of another, and ε holds for each copy on its own",
+		Evidence: fmt.Sprintf("%s, such as %s", terminal.Count(n, "image"), example),
+		Remedy:   "remove the copies, or make them one unit with data.units",
+		Settings: problem.Keys("data.units"),
 	}
-	return []string{fmt.Sprintf("%s called like an augmented copy of another, such as %s: each is protected on its own, and the photograph less than ε says; remove the copies, or make them one unit with data.units",
-		terminal.Count(n, "image"), example)}
 }
 
 // copyMark is what Roboflow, Augmentor, file managers and people's scripts add to a name.

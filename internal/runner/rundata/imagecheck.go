@@ -45,5 +45,5 @@ func (c ImageCheck) admit(data *Data) (err error) {
 
 // Preflight returns the training images as the checks before the first charge take them.
 func (d *Data) Preflight(spec *config.RunSpec) preflight.Data {
-	return preflight.Data{Config: spec.Data, Images: d.Train.Images, Units: d.Train.Units}
+	return preflight.For(spec, d.Train.Images, d.Train.Units)
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/display/terminal"
@@ -20,7 +19,7 @@ import (
 // check opens the images as the run will, writes their contact sheet and applies the run's check.
 // It returns notes for the owner.
 func (d *draft) check(spec *config.RunSpec) (notes []string, err error) {
-	data, err := d.open(spec.Data)
+	data, err := d.open(spec)
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +32,7 @@ func (d *draft) check(spec *config.RunSpec) (notes []string, err error) {
 		refusal.Detail = strings.Join(append([]string{refusal.Detail}, look...), "\n")
 		return nil, refusal
 	}
-	notes = append(notes, data.Images.(*dataset.Opened).AboutUnits(data.Units)...)
+	notes = append(notes, data.Units.OtherRemarks()...)
 	r, err := runplan.Resolve(spec)
 	if err != nil {
 		return append(notes, look...), nil // the forecast says why there is no such run
@@ -41,16 +40,21 @@ func (d *draft) check(spec *config.RunSpec) (notes []string, err error) {
 	if _, sentence := data.JudgeSmallestClass(r); sentence != "" && !d.Proposal {
 		notes = append(notes, sentence)
 	}
+	data.Plan = r
+	if p := data.Noise(); p != nil && !d.Proposal { // writing a config spends nothing, and plan needs one
+		notes = append(notes, fmt.Sprintf("a run will stop, since %s; --skip-checks %s overrules this", p.Detail(), p.Check))
+	}
 	return append(notes, look...), data.CheckCapacity(r)
 }
 
-func (d *draft) open(c config.Data) (data preflight.Data, err error) {
-	if c.Kind == config.KindFolder {
-		c.Unusable = config.FilesLeaveOut // the survey has told the owner of such files
+func (d *draft) open(spec *config.RunSpec) (data preflight.Data, err error) {
+	data = preflight.For(spec, nil, nil)
+	if data.Config.Kind == config.KindFolder {
+		data.Config.Unusable = config.FilesLeaveOut // the survey has told the owner of such files
 	}
-	data.Config = c
-	if data.Images, err = (inputs.Reader{Kept: d.Known.Kept, Read: d.Known.Read}).Train(c, d.found.Folder); err == nil {
-		data.Units, err = inputs.Units(c, d.found.Folder, data.Images)
+	reader := inputs.Reader{Kept: d.Known.Kept, Read: d.Known.Read}
+	if data.Images, err = reader.Train(data.Config, d.found.Folder); err == nil {
+		data.Units, err = inputs.Units(data.Config, d.found.Folder, data.Images)
 	}
 	return data, err
 }

@@ -78,7 +78,7 @@ func surveyData(dir string, o Options) (*draft, error) {
 	}
 	known := *o.Known
 	grouping := dataset.Grouping{File: o.Units, Column: o.UnitColumn, Folder: max(o.UnitFolder, 0), Tag: o.UnitTag, Pattern: o.UnitPattern, Array: o.UnitArray, EmptyIsOwn: o.UnitFallback != ""}
-	known.Grouped, known.Units = grouping != dataset.Grouping{}, grouping
+	known.Units = grouping
 	var images []dataset.Traits
 	known.Each = func(t dataset.Traits) {
 		crop(&t.Height, &t.Width)

@@ -34,6 +34,8 @@ type ResolvedPlan struct {
 	Config        string                   `json:"config"`          // resolved YAML
 	Notes         []string                 `json:"notes,omitempty"` // what to know before the budget is spent
 	Latents       *Latents                 `json:"latents,omitempty"`
+	// RefusedForNoise says that the check "noise" will stop a new run.
+	RefusedForNoise bool `json:"refused_for_noise,omitempty"`
 	// Domain is nil where the images are public.
 	Domain *admission.Preview `json:"data_domain,omitempty"`
 
@@ -73,6 +75,7 @@ func DryRun(spec *config.RunSpec, state string) (*ResolvedPlan, error) {
 		p.Mechanisms = append(p.Mechanisms, privacy.DescribePhase(mechanism, 0))
 	}
 	p.Notes = Cautions(r)
+	p.RefusedForNoise = RefusedForNoise(r)
 	p.Domain, err = admission.OnSite(r, state)
 	return p, err
 }

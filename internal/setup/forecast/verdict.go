@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/runplan"
 )
@@ -136,10 +137,24 @@ func classSignal(r *runplan.Plan) (signal float64) {
 	return signal
 }
 
+// exceedsSignal reports whether the noise of a plan exceeds what the declared units can teach.
+func exceedsSignal(r *runplan.Plan) bool {
+	if signal := classSignal(r); signal > 0 {
+		return signal < minSignal
+	}
+	n := NoiseOf(r.Training(), r.Spec.Finetune.Beta1)
+	return n.Step > MaxStepNoise || n.Run > MaxRunNoise
+}
+
+// RefusedForNoise reports whether a new run of a plan stops because its noise exceeds its signal.
+func RefusedForNoise(r *runplan.Plan) bool {
+	data := r.Spec.Data
+	return !data.Public && !data.Drawn() && !slices.Contains(data.SkipChecks, config.CheckNoise) && exceedsSignal(r)
+}
+
 // Cautions are sentences for whoever is about to spend the budget.
 func Cautions(r *runplan.Plan) (list []string) {
-	n, signal := NoiseOf(r.Training(), r.Spec.Finetune.Beta1), classSignal(r)
-	if signal == 0 && (n.Step > MaxStepNoise || n.Run > MaxRunNoise) || signal > 0 && signal < minSignal {
+	if exceedsSignal(r) {
 		list = append(list, fmt.Sprintf(Hopeless, r.Spec.Privacy.Epsilon))
 	}
 	list = append(list, r.Notes()...)
@@ -153,4 +168,5 @@ func Cautions(r *runplan.Plan) (list []string) {
 const oddName = "WARNING: %s is the name of a class with all its signs, and is published so: around a name in data.class_names stand plain quotation marks or none, and behind one in a list of lines no comma"
 
 // Hopeless is the warning of a config whose noise exceeds its signal, for its ε.
-const Hopeless = "WARNING: at ε %g the noise of this config exceeds what the images can teach, and the budget is spent all the same: 'dploda plan' says what would help"
+const Hopeless = "WARNING: at ε %g the noise of this config exceeds what the images can teach: " +
+	"'dploda plan' says what would help. A new run on private images stops unless data.skip_checks has noise"

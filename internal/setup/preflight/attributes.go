@@ -7,6 +7,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/data/problem"
 )
 
 // countValues counts, for each value of each attribute, the units that have an image with it.
@@ -27,13 +28,14 @@ func (d Data) countValues() (units [][]int) {
 	return units
 }
 
-func (d Data) unitsAsValues() *problem {
+func (d Data) unitsAsValues() *problem.Problem {
 	for j, a := range d.Config.Attributes.Schema() {
 		if !d.Config.Public && a.Kind == attributes.Category && UnitsAreClasses(d.values[j]) {
-			return &problem{
-				cause:    "most values of a label belong to a single unit, so they would publish who the units are",
-				evidence: fmt.Sprintf("%q", a.Name),
-				remedy:   "take that column out of data.attributes (--label)",
+			return &problem.Problem{
+				Cause:    "most values of a label belong to a single unit, so they would publish who the units are",
+				Evidence: fmt.Sprintf("%q", a.Name),
+				Remedy:   "take that column out of data.attributes",
+				Settings: problem.Keys("data.attributes"),
 			}
 		}
 	}
@@ -52,7 +54,7 @@ func (d Data) absentValues() (warnings []string) {
 		remedy := "correct its entry in data.attributes, or leave it out"
 		if a.Kind == attributes.Binary && d.values[j][0] == 0 &&
 			slices.ContainsFunc(d.Config.Attributes, func(c attributes.Column) bool { return c.Name == a.Name && c.Level(c.Empty) != 0 }) {
-			remedy = "if its empty cells mean no, declare that (--empty no)"
+			remedy = "if its empty cells mean no, declare that (--empty no of 'dploda init')"
 		}
 		if absent != nil {
 			warnings = append(warnings, fmt.Sprintf("WARNING: no image has %s as its label %q, so the run cannot learn what that looks like: %s", strings.Join(absent, " or "), a.Name, remedy))

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
@@ -14,7 +15,7 @@ const faint = 16
 
 // blankImages finds that half of the images are blank, or that nearly all of a class have no contrast
 // at all. A faint class, such as open sea or an empty slide, is ordinary.
-func (d Data) blankImages() *problem {
+func (d Data) blankImages() *problem.Problem {
 	classes := d.Images.Classes()
 	blank, all, constant := 0, make([]int, len(classes)), make([]int, len(classes))
 	for i := range d.Images.Len() {
@@ -27,15 +28,21 @@ func (d Data) blankImages() *problem {
 			constant[label]++
 		}
 	}
-	p := &problem{cause: "the images are blank as the run would see them", remedy: blankRemedy(d.Config.Transform)}
+	p := &problem.Problem{Cause: "the images are blank as the run would see them", Remedy: blankRemedy(d.Config.Transform)}
+	if d.Config.Transform.Window != "" {
+		p.Settings = problem.Keys("data.transform.window")
+	}
+	if d.Config.Transform.Background != "" {
+		p.Settings = append(p.Settings, problem.Setting{Key: "data.transform.background"})
+	}
 	if 2*blank >= d.Images.Len() {
-		p.evidence = fmt.Sprintf("%d of %s have hardly more than one shade", blank, terminal.Count(d.Images.Len(), "image"))
+		p.Evidence = fmt.Sprintf("%d of %s have hardly more than one shade", blank, terminal.Count(d.Images.Len(), "image"))
 		return p
 	}
 	for label, name := range classes {
 		if 10*constant[label] > 9*all[label] {
-			p.cause = "the images of a class are blank as the run would see them"
-			p.evidence = fmt.Sprintf("%d of %s of %q have one shade", constant[label], terminal.Count(all[label], "image"), name)
+			p.Cause = "the images of a class are blank as the run would see them"
+			p.Evidence = fmt.Sprintf("%d of %s of %q have one shade", constant[label], terminal.Count(all[label], "image"), name)
 			return p
 		}
 	}
@@ -46,10 +53,10 @@ func (d Data) blankImages() *problem {
 func blankRemedy(t config.Transform) string {
 	var remedies []string
 	if t.Window != "" {
-		remedies = append(remedies, fmt.Sprintf("choose a data.transform.window (--window) that spans their values in the place of %s", t.Window))
+		remedies = append(remedies, fmt.Sprintf("choose a data.transform.window that spans their values in the place of %s", t.Window))
 	}
 	if t.Background != "" {
-		remedies = append(remedies, fmt.Sprintf("choose the other data.transform.background (--background) if they are drawn in %s", t.Background))
+		remedies = append(remedies, fmt.Sprintf("choose the other data.transform.background if they are drawn in %s", t.Background))
 	}
 	if t.CropMargins != "" {
 		remedies = append(remedies, "narrow data.transform.crop_margins")

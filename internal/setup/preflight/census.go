@@ -5,6 +5,7 @@ import (
 	"regexp"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
@@ -13,7 +14,7 @@ func (d Data) among(found dataset.Examples) string {
 }
 
 // masks finds them among photographs or scans, whatever their names. A set of binary images is ordinary.
-func (d Data) masks() *problem {
+func (d Data) masks() *problem.Problem {
 	c, others := d.census, "images"
 	if 100*c.Masks.Count <= c.Files || 5*c.Continuous < c.Files {
 		return nil
@@ -21,25 +22,27 @@ func (d Data) masks() *problem {
 	if d.Config.Slices.Count > 0 {
 		others = "scans"
 	}
-	return &problem{
-		cause:    "masks seem to lie among the " + others + ", since some have only a few flat shades",
-		evidence: d.among(c.Masks),
-		remedy:   "remove them, or name their files or folder in data.ignore (--ignore of 'dploda init')",
-		minor:    20*c.Masks.Count <= c.Files,
+	return &problem.Problem{
+		Cause:    "masks seem to lie among the " + others + ", since some have only a few flat shades",
+		Evidence: d.among(c.Masks),
+		Remedy:   "remove them, or name their files or folder in data.ignore",
+		Settings: problem.Keys("data.ignore"),
+		Minor:    20*c.Masks.Count <= c.Files,
 	}
 }
 
 // scouts finds them among other images, unless the config says which kinds it wants.
-func (d Data) scouts() *problem {
+func (d Data) scouts() *problem.Problem {
 	c := d.census
 	if len(d.Config.SkipDICOM) > 0 || c.Scouts.Count == 0 || c.Scouts.Count == c.Files {
 		return nil
 	}
-	return &problem{
-		cause:    "DICOM scouts, dose pages or segmentations lie among the images",
-		evidence: d.among(c.Scouts),
-		remedy:   "leave them out with data.skip_dicom: [localizer, screen_save, segmentation] (--skip-dicom of 'dploda init')",
-		minor:    20*c.Scouts.Count <= c.Files,
+	return &problem.Problem{
+		Cause:    "DICOM scouts, dose pages or segmentations lie among the images",
+		Evidence: d.among(c.Scouts),
+		Remedy:   "leave them out with data.skip_dicom: [localizer, screen_save, segmentation]",
+		Settings: problem.Keys("data.skip_dicom"),
+		Minor:    20*c.Scouts.Count <= c.Files,
 	}
 }
 
@@ -47,21 +50,21 @@ func (d Data) scouts() *problem {
 var namesPeople = regexp.MustCompile(`(?i)unit|group|patient|person|people|subject|participant|customer|client|donor|user|owner|case|mrn|^pid$`)
 
 // ungrouped finds a grouping that leaves images on their own, although the statement would speak of groups.
-func (d Data) ungrouped() *problem {
+func (d Data) ungrouped() *problem.Problem {
 	c, single, units := d.Config, d.census.Single, d.Units.Len()
 	if c.Public || !c.Grouped() || c.UnitTag == "SOPInstanceUID" || single.Count == 0 {
 		return nil
 	}
-	p := &problem{evidence: fmt.Sprintf("%d of %s, such as %s", single.Count, terminal.Count(units, "unit"), single.First)}
+	p := &problem.Problem{Evidence: fmt.Sprintf("%d of %s, such as %s", single.Count, terminal.Count(units, "unit"), single.First)}
 	switch {
 	case c.Slices.Count > 0 && (c.UnitSources() == 0 || c.UnitTag != "" || single.Count == units):
-		p.cause = "single slices are units, so each is protected on its own: they are no volume, and share their DICOM series and their unit with no other file"
-		p.remedy = "an anonymiser may have removed or renewed their UIDs, so group them by a tag, folder or table that names the person (data.unit_tag, data.unit_folder or data.units)"
-		p.minor = 10*single.Count <= units
+		p.Cause = "single slices are units, so each is protected on its own: they are no volume, and share their DICOM series and their unit with no other file"
+		p.Remedy = "an anonymiser may have removed or renewed their UIDs, so group them by a tag, folder or table that names the person (data.unit_tag, data.unit_folder or data.units)"
+		p.Minor = 10*single.Count <= units
 	case single.Count == units:
-		p.cause = "the declared units group nothing, so each image is protected on its own"
-		p.remedy = "unless each person has one image, take the units from something that a person's images share"
-		p.minor = c.UnitFolder > 0 || c.UnitTag == "PatientID" || c.Units != "" && c.UnitColumn == "" || namesPeople.MatchString(c.UnitColumn+c.UnitArray)
+		p.Cause = "the declared units group nothing, so each image is protected on its own"
+		p.Remedy = "unless each person has one image, take the units from something that a person's images share"
+		p.Minor = c.UnitFolder > 0 || c.UnitTag == "PatientID" || c.Units != "" && c.UnitColumn == "" || namesPeople.MatchString(c.UnitColumn+c.UnitArray)
 	default:
 		return nil
 	}

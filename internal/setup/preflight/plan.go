@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/setup/forecast"
 )
@@ -13,6 +15,47 @@ func (d Data) CheckCapacity(r *runplan.Plan) error {
 	training, heldOut := r.Split(d.Images, d.Units)
 	if most, mostHeldOut := r.Capacity(); training.Len() > most || heldOut != nil && heldOut.Len() > mostHeldOut {
 		return fmt.Errorf("there are far more %ss than data.nominal_size declares, and the run has room for %s: declare about how many there are", r.LedgerUnit(), r.Units(most+mostHeldOut))
+	}
+	return nil
+}
+
+// CheckNoise returns a problem.List if a plan's noise exceeds its signal, unless the config overrules that. It needs
+// no image.
+func CheckNoise(r *runplan.Plan) error {
+	if !forecast.RefusedForNoise(r) {
+		return nil
+	}
+	return problem.List{*noiseProblem(tooMuchNoise, "")}
+}
+
+const tooMuchNoise = "the noise exceeds what the images can teach"
+
+func noiseProblem(cause, evidence string) *problem.Problem {
+	return &problem.Problem{
+		Check:    config.CheckNoise,
+		Cause:    cause + ", and the budget would be spent all the same",
+		Evidence: evidence,
+		Remedy:   "take a larger privacy.epsilon, more units or fewer classes; 'dploda plan' says what would help",
+		Settings: problem.Keys("privacy.epsilon"),
+	}
+}
+
+// Noise finds that the noise exceeds the signal: by the declared size, or in half of the classes as they are. A rare
+// class among sound ones refuses no run, since every finished run would then prove how large each class is.
+func (d Data) Noise() *problem.Problem {
+	if d.Plan == nil || d.Config.Public || slices.Contains(d.Config.SkipChecks, config.CheckNoise) {
+		return nil // the run warns by forecast.Cautions and JudgeSmallestClass
+	}
+	if forecast.RefusedForNoise(d.Plan) {
+		return noiseProblem(tooMuchNoise, "")
+	}
+	_, weights := d.classSizes()
+	weights = slices.DeleteFunc(weights, func(w float64) bool { return w == 0 })
+	slices.Sort(weights)
+	median := weights[(len(weights)-1)/2]
+	if verdict, advice := forecast.JudgeClass(d.Plan, median); verdict == forecast.Noisy {
+		return noiseProblem("the noise exceeds what half of the classes can teach",
+			fmt.Sprintf("one counts as %.0f %s; %s", median, d.Plan.Counted(), advice))
 	}
 	return nil
 }

@@ -11,8 +11,10 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/runplan"
 )
 
 // Data are a config's training images as the run sees them.
@@ -20,95 +22,121 @@ type Data struct {
 	Config config.Data
 	Images dataset.Dataset
 	Units  *dataset.Units
+	Delta  float64
+	// OtherSitesUnits are those that the other sites of a joint run declare.
+	OtherSitesUnits int
+	// Plan is the run's. Without it, the noise is not judged.
+	Plan *runplan.Plan
 
 	census  dataset.Census
+	copies  dataset.Copies
 	regions regionCensus
 	values  [][]int // see countValues
 }
 
-// problem is what a check found. Only the evidence holds names and counts.
-type problem struct {
-	cause, evidence, remedy string
-	minor                   bool // it only warns
+// For returns the data of a run, without its Plan.
+func For(spec *config.RunSpec, images dataset.Dataset, units *dataset.Units) Data {
+	d := Data{Config: spec.Data, Images: images, Units: units, Delta: spec.Privacy.Delta}
+	if s := spec.Sites; s != nil {
+		d.OtherSitesUnits = s.Units() - s.Roster[s.Index()].Units
+	}
+	return d
 }
 
 var checks = []struct {
 	name string
-	find func(Data) *problem
+	find func(Data) problem.List
 }{
-	{config.CheckBlank, Data.blankImages},
-	{config.CheckNominalSize, Data.fewUnits},
-	{config.CheckEmptyClass, Data.emptyClass},
-	{config.CheckEmptyClass, Data.emptyKind},
-	{config.CheckUnitNames, Data.unitsAsClasses},
-	{config.CheckUnitNames, Data.unitsAsValues},
-	{config.CheckGrouping, Data.ungrouped},
-	{config.CheckMasks, Data.masks},
-	{config.CheckMasks, Data.misreadRegions},
-	{config.CheckScouts, Data.scouts},
+	{config.CheckBlank, one(Data.blankImages)},
+	{config.CheckNominalSize, one(Data.fewUnits)},
+	{config.CheckEmptyClass, one(Data.emptyClass)},
+	{config.CheckEmptyClass, one(Data.emptyKind)},
+	{config.CheckUnitNames, one(Data.unitsAsClasses)},
+	{config.CheckUnitNames, one(Data.unitsAsValues)},
+	{config.CheckGrouping, one(Data.ungrouped)},
+	{config.CheckGrouping, one(Data.strangers)},
+	{config.CheckPeople, Data.people},
+	{config.CheckCopies, one(Data.equalCopies)},
+	{config.CheckCopies, one(Data.augmentedCopies)},
+	{config.CheckMasks, one(Data.masks)},
+	{config.CheckMasks, one(Data.misreadRegions)},
+	{config.CheckScouts, one(Data.scouts)},
+	{config.CheckDelta, one(Data.largeDelta)},
+	{config.CheckNoise, one(Data.Noise)},
+}
+
+// one adapts a check that finds at most one problem.
+func one(find func(Data) *problem.Problem) func(Data) problem.List {
+	return func(d Data) problem.List {
+		if p := find(d); p != nil {
+			return problem.List{*p}
+		}
+		return nil
+	}
 }
 
 // refusal is the same for every check, so that logs do not tell which one failed.
 const refusal = "the private images failed the check before the first charge, and nothing was spent: " +
-	"data.transform (its window or background) makes them blank, they are far fewer than data.nominal_size declares, a class or a category has no image, the classes are the units, the units group nothing, the regions are implausible, or masks or scouts lie among them"
+	"they would be protected less than ε says, or the budget would be wasted on them (docs/planning.md lists the checks)"
 
-// Check returns an *owner.Error if a run would waste its budget or publish the names of units. For
-// public images, and for the checks in data.skip_checks, it returns warnings instead.
+// Check returns an *owner.Error, caused by a problem.List, if a run would waste its budget, protect a person less than
+// ε says or publish the names of units. For public images, and for the checks in data.skip_checks, it returns warnings.
 func (d Data) Check() (warnings []string, err error) {
 	if opened, ok := d.Images.(*dataset.Opened); ok {
 		d.census = opened.Census(d.Units)
+		d.copies = opened.Copies(d.Units)
 	}
-	d.values, d.regions = d.countValues(), d.countRegions()
-	var failed, summaries, details []string
+	d.values = d.countValues()
+	d.regions = d.countRegions()
+	var failed problem.List
 	for _, c := range checks {
-		p := c.find(d)
-		if p == nil {
-			continue
+		for _, p := range c.find(d) {
+			if p.Minor || d.Config.Public || slices.Contains(d.Config.SkipChecks, c.name) {
+				warnings = append(warnings, "WARNING: "+p.Detail())
+				continue
+			}
+			p.Check = c.name
+			failed = append(failed, p)
 		}
-		detail := fmt.Sprintf("%s (%s): %s", p.cause, p.evidence, p.remedy)
-		if p.minor || d.Config.Public || slices.Contains(d.Config.SkipChecks, c.name) {
-			warnings = append(warnings, "WARNING: "+detail)
-			continue
-		}
-		failed, summaries, details = append(failed, c.name), append(summaries, p.cause+": "+p.remedy), append(details, detail)
 	}
 	warnings = slices.Concat(warnings, d.smallClasses(), d.absentValues(), d.aboutFiles(), d.aboutShapes())
 	if failed == nil {
 		return warnings, nil
 	}
-	overrule := fmt.Sprintf("\nNothing was spent. To go on all the same, set data.skip_checks: [%s] (--skip-checks of 'dploda init').", strings.Join(slices.Compact(failed), ", "))
-	return warnings, &owner.Error{Public: refusal, Summary: strings.Join(summaries, "\n") + overrule, Detail: strings.Join(details, "\n") + overrule}
+	return warnings, &owner.Error{Public: refusal, Summary: failed.Error(), Detail: failed.Detail(), Cause: failed}
 }
 
-func (d Data) fewUnits() *problem {
+func (d Data) fewUnits() *problem.Problem {
 	if d.Units.Len()*plan.SlackNominal >= d.Config.NominalSize {
 		return nil
 	}
-	unit, remedy := "image", "declare about how many there are (--nominal-size), or check that this is the whole data folder"
+	unit, remedy := "image", "declare about how many there are, or check that this is the whole data folder"
 	if d.Config.Grouped() {
-		unit, remedy = "unit", "declare about how many units there are, not how many images (--nominal-size)"
+		unit, remedy = "unit", "declare about how many units there are, not how many images"
 	}
-	return &problem{
-		cause:    fmt.Sprintf("there are far fewer %ss than data.nominal_size declares, so the noise would drown them", unit),
-		evidence: fmt.Sprintf("%s, and %s are declared", terminal.Count(d.Units.Len(), unit), terminal.Grouped(d.Config.NominalSize)),
-		remedy:   remedy,
+	return &problem.Problem{
+		Cause:    fmt.Sprintf("there are far fewer %ss than data.nominal_size declares, so the noise would drown them", unit),
+		Evidence: fmt.Sprintf("%s, and %s are declared", terminal.Count(d.Units.Len(), unit), terminal.Grouped(d.Config.NominalSize)),
+		Remedy:   remedy,
+		Settings: problem.Keys("data.nominal_size"),
 	}
 }
 
-func (d Data) emptyClass() *problem {
+func (d Data) emptyClass() *problem.Problem {
 	units, _ := d.classSizes()
 	if !slices.Contains(units, 0) {
 		return nil
 	}
-	remedy := "correct its name in data.class_names (--class), or take it out and remove its folder"
+	remedy := "correct its name in data.class_names, or take it out and remove its folder"
 	switch {
 	case d.Config.Kind == config.KindFolder:
 	case units[0] == 0:
 		remedy = "labels count from 0, so subtract 1 from labels that begin at 1, and name only the classes that are left"
 	default:
-		remedy = "number the labels from 0 without a gap, and give data.class_names (--class) one name for each"
+		remedy = "number the labels from 0 without a gap, and give data.class_names one name for each"
 	}
-	return &problem{cause: "a class has no image, so its share of the synthetic images would show nothing", evidence: d.classesOfSize(units, 0, 0), remedy: remedy}
+	return &problem.Problem{Cause: "a class has no image, so its share of the synthetic images would show nothing", Evidence: d.classesOfSize(units, 0, 0), Remedy: remedy,
+		Settings: problem.Keys("data.class_names")}
 }
 
 // smallClass is the number of units below which it may tell of a person that a class is not empty.
@@ -145,15 +173,16 @@ func UnitsAreClasses(units []int) bool {
 	return single > several
 }
 
-func (d Data) unitsAsClasses() *problem {
+func (d Data) unitsAsClasses() *problem.Problem {
 	units, _ := d.classSizes()
 	if d.Config.Public || !d.Config.Grouped() || !UnitsAreClasses(units) {
 		return nil
 	}
-	return &problem{
-		cause:    "most classes hold a single unit, so their names would publish who the units are",
-		evidence: d.classesOfSize(units, 1, 1),
-		remedy:   "take the classes from another folder or column than the units, for example with data.paths 'CLASS/*/*' (--paths) and data.unit_folder 1",
+	return &problem.Problem{
+		Cause:    "most classes hold a single unit, so their names would publish who the units are",
+		Evidence: d.classesOfSize(units, 1, 1),
+		Remedy:   "take the classes from another folder or column than the units, for example with data.paths 'CLASS/*/*' and data.unit_folder 1",
+		Settings: problem.Keys("data.paths", "data.unit_folder"),
 	}
 }
 

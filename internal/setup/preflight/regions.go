@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/regions"
 )
 
@@ -73,19 +74,20 @@ func (c *regionCensus) noteExtent(a regions.Annotation) {
 }
 
 // misreadRegions finds regions that nobody would draw, whatever has caused them.
-func (d Data) misreadRegions() *problem {
+func (d Data) misreadRegions() *problem.Problem {
 	c := d.regions
 	of := func(images int) string { return fmt.Sprintf("%d of %d images with regions", images, c.marked) }
 	switch {
 	case 2*c.specks > c.marked:
-		return &problem{cause: "most images have regions of only one or two pixels", evidence: of(c.specks),
-			remedy: "the coordinates may be points or fractions, or the values wrong; if the regions are that small, crop the images or choose a larger size"}
+		return &problem.Problem{Cause: "most images have regions of only one or two pixels", Evidence: of(c.specks),
+			Remedy: "the coordinates may be points or fractions, or the values wrong; if the regions are that small, crop the images or choose a larger size"}
 	case 2*c.covered > c.marked:
-		return &problem{cause: "one region covers most images entirely", evidence: of(c.covered),
-			remedy: "correct the coordinates, or name only the values that are no background (--kind NAME=VALUES)"}
+		return &problem.Problem{Cause: "one region covers most images entirely", Evidence: of(c.covered),
+			Remedy:   "correct the coordinates, or name only the values that are no background in data.annotations.values",
+			Settings: problem.Keys("data.annotations.values")}
 	case len(c.places) == variedPlaces && 20*c.cornered >= 19*c.marked:
-		return &problem{cause: "the regions lie in the top left quarter of the images", evidence: of(c.cornered),
-			remedy: "the coordinates may be percentages, or made for smaller images: convert them to pixels"}
+		return &problem.Problem{Cause: "the regions lie in the top left quarter of the images", Evidence: of(c.cornered),
+			Remedy: "the coordinates may be percentages, or made for smaller images: convert them to pixels"}
 	}
 	return nil
 }
@@ -117,7 +119,7 @@ func isThin(a regions.Annotation) bool {
 }
 
 // emptyKind is emptyClass for the kinds of region.
-func (d Data) emptyKind() *problem {
+func (d Data) emptyKind() *problem.Problem {
 	var names []string
 	for kind, name := range d.Config.Annotations.Schema().Kinds {
 		if d.regions.ofKind != nil && d.regions.ofKind[kind] == nil {
@@ -127,18 +129,19 @@ func (d Data) emptyKind() *problem {
 	if names == nil {
 		return nil
 	}
-	return &problem{cause: "a category is in no image", evidence: strings.Join(names, ", "),
-		remedy: "correct data.annotations.values (--kind NAME=VALUES) or places, or take the category out"}
+	return &problem.Problem{Cause: "a category is in no image", Evidence: strings.Join(names, ", "),
+		Remedy:   "correct data.annotations.values or places, or take the category out",
+		Settings: problem.Keys("data.annotations.values")}
 }
 
 // aboutShapes warns where over a tenth of the images with regions have some that will not come out.
 func (d Data) aboutShapes() (warnings []string) {
 	c := d.regions
 	if 10*c.crowded > c.marked {
-		warnings = append(warnings, fmt.Sprintf("WARNING: %d %% of the images with regions have more than %d objects, and no synthetic one will: cut the images into tiles, or do without annotations (--annotations none)", 100*c.crowded/c.marked, regions.MaxDrawn))
+		warnings = append(warnings, fmt.Sprintf("WARNING: %d %% of the images with regions have more than %d objects, and no synthetic one will: cut the images into tiles, or do without annotations (--annotations none of 'dploda init')", 100*c.crowded/c.marked, regions.MaxDrawn))
 	}
 	if 10*c.thin > c.marked {
-		warnings = append(warnings, fmt.Sprintf("WARNING: %d %% of the images with regions have thin, curved or branching ones, which will come out as blobs: do without annotations (--annotations none) if these shapes matter", 100*c.thin/c.marked))
+		warnings = append(warnings, fmt.Sprintf("WARNING: %d %% of the images with regions have thin, curved or branching ones, which will come out as blobs: do without annotations (--annotations none of 'dploda init') if these shapes matter", 100*c.thin/c.marked))
 	}
 	return warnings
 }

@@ -98,7 +98,8 @@ func (t *Trial) propose(ctx context.Context) error {
 	invite := sync.OnceFunc(func() { close(invited) })
 	return t.atAll(ctx, func(ctx context.Context, s Site) error {
 		args := append([]string{Images, "--site", s.Name, "--nominal-size", strconv.Itoa(s.Size), "--state", State, "--relay", s.Relay}, s.Flags...)
-		if disk.Exists(t.Path(s, spec)) { // of a proposal that was interrupted
+		args = append(args, "--skip-checks", "noise") // a trial is as small as it can be
+		if disk.Exists(t.Path(s, spec)) {             // of a proposal that was interrupted
 			args = append(args, "--force")
 		}
 		if s.Name == t.Sites[0].Name {

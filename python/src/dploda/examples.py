@@ -83,6 +83,7 @@ class Examples:
             self.labels_are_names = classes.are_names(given) and len(getattr(labels, "columns", ())) < 2
         files = [path or origin.path for path, origin in zip(paths, origins, strict=True)]
         self.remarks = people.remarks(columns | people.index_columns(data), files, self.units(), len(class_names))
+        self.people = [] if self.groups else list(self.remarks)
         if has_masks([PurePath(file) for file in files if file]):
             self.remarks.append("some files are called like masks of others, and would be trained on: take them out")
         if groups is None and 2 in first:

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any, NoReturn
 
 from dploda import findings
+from dploda.problems import Problem, checks_of, explain
 
 PROGRAM = Path(__file__).with_name("bin") / ("dploda.exe" if sys.platform == "win32" else "dploda")
 
@@ -31,10 +32,14 @@ SAVED_CAUSE = re.compile(r"cannot be used as they are\nThe details, for the owne
 
 
 class Error(RuntimeError):
-    """The program failed. The message is the end of its error output, without the private lines in details."""
+    """The program failed. The message is the end of its error output, without the private lines in details.
 
-    def __init__(self, message: str, returncode: int, stdout: str, details: str = "") -> None:
+    checks names those before the first charge that refused the images; skip_checks= overrules them.
+    """
+
+    def __init__(self, message: str, returncode: int, stdout: str, details: str = "", checks: Sequence[str] = ()) -> None:
         super().__init__(message)
+        self.checks = tuple(checks)
         self.returncode = returncode
         self.stdout = stdout
         self.details = details
@@ -47,8 +52,8 @@ class Interrupted(Error):
 class Refused(Error, ValueError):
     """The package refused a call before anything was spent, as the program does in like cases."""
 
-    def __init__(self, message: str) -> None:
-        super().__init__(message, 1, "")
+    def __init__(self, message: str, checks: Sequence[str] = ()) -> None:
+        super().__init__(message, 1, "", checks=checks)
 
 
 class ErrorOutput:
@@ -64,8 +69,13 @@ class ErrorOutput:
         self.stopped = False
         self.last: collections.deque[str] = collections.deque(maxlen=10)
         self.withheld: list[str] = []
+        self.problems: list[Problem] = []
 
     def add(self, line: str) -> None:
+        if line.startswith('{"event":"problem"'):
+            event = json.loads(line)
+            self.problems.append(Problem(event["check"], event["summary"], tuple(event["flags"])))
+            return
         self.stopped |= line.startswith("stopped; ")
         is_error = line.startswith("dploda: ")
         public = USAGE_ERROR.match(line) or (self.words[:1] == ["sites"] and SITES_ERROR.match(line))
@@ -82,6 +92,8 @@ class ErrorOutput:
     def message(self) -> str:
         """The end of the output, after the causes of a private error in words that name nobody."""
         end, private = "".join(self.last).strip(), self.withheld if self.in_private_error else []
+        if self.problems:
+            return "\n".join([explain(self.problems), end])
         if (saved := SAVED_CAUSE.search(end)) and os.path.isfile(saved[1]):
             private = Path(saved[1]).read_text(encoding="utf-8", errors="replace").rpartition(PRIVATE_MARK)[2].splitlines()
         return "\n".join([*findings.retell(private, words=self.words), end])
@@ -91,7 +103,7 @@ def execute(args: Sequence[StrPath | float], echo: Callable[[str], object], show
     """Runs the program, calls echo with each line of its standard error, and returns its standard output."""
     words = [os.fspath(arg) if isinstance(arg, os.PathLike) else str(arg) for arg in args]
     errors = ErrorOutput(words, echo, show_private)
-    env = os.environ | environment | {"DPLODA_OWNER_NOTES": "stderr" if show_private else ""}
+    env = os.environ | environment | {"DPLODA_OWNER_NOTES": "stderr" if show_private else "", "DPLODA_PROBLEMS": "json"}
     with tempfile.TemporaryFile() as output:
         # In a session of its own it gets one signal for Ctrl-C, ours, and not the terminal's too.
         with subprocess.Popen([PROGRAM, *words], stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.PIPE,
@@ -109,7 +121,8 @@ def execute(args: Sequence[StrPath | float], echo: Callable[[str], object], show
         stdout = output.read().decode(errors="replace")
     if process.returncode != 0 or errors.stopped:
         kind = Interrupted if errors.stopped or process.returncode < 0 else Error
-        raise kind(errors.message() or f"dploda ended with {process.returncode}", process.returncode, stdout, "".join(errors.withheld))
+        raise kind(errors.message() or f"dploda ended with {process.returncode}", process.returncode, stdout, "".join(errors.withheld),
+                   checks_of(errors.problems))
     return stdout
 
 

@@ -18,6 +18,7 @@ from numpy.typing import NDArray
 from dploda import cluster as jobs
 from dploda import config, findings, keywords, staging
 from dploda.examples import Examples
+from dploda.problems import Problem, explain, skipped
 from dploda.program import Error, Refused, StrPath, command, execute, flags, query
 from dploda.progress import call
 from dploda.regions import Kinds, Regions
@@ -41,6 +42,7 @@ class Input:
     remarks: list[str] = dataclasses.field(default_factory=list)  # for the owner; they name nobody
     labels_are_names: bool = False
     has_classes: bool = True  # else class_names, if there are any, name the columns of multi-hot labels
+    people: list[str] = dataclasses.field(default_factory=list)  # signs that one person has several images, without groups
 
 
 def local_folder(model: str | None) -> str | None:
@@ -185,7 +187,7 @@ class Synthesizer:
         contact_sheet adds real images of each class as the run will see them, which a notebook then saves.
         """
         with self._workspace.open():
-            spec, warnings = self._configure(self._stage(images, labels, groups, image_column, options, regions=Regions(masks, boxes, kinds)), "plan")
+            spec, warnings = self._look(self._stage(images, labels, groups, image_column, options, regions=Regions(masks, boxes, kinds)))
             self._tell([], "plan")
             self._spec, plan = spec, self._forecast(spec, measure=False)
             sheet = (self._workspace.folder / "plan.private.png").read_bytes() if contact_sheet else None
@@ -208,7 +210,7 @@ class Synthesizer:
         """
         with self._workspace.open():
             if images is not None:
-                self._spec, remarks = self._configure(self._stage(images, labels, groups, image_column, options, regions=Regions(masks, boxes, kinds)), "plan")
+                self._spec, remarks = self._look(self._stage(images, labels, groups, image_column, options, regions=Regions(masks, boxes, kinds)))
                 self._tell(remarks, "plan")
             elif (options and self._spec) or any(given is not None for given in (labels, groups, image_column, masks, boxes, kinds)):
                 raise TypeError("pass the images together with these arguments")
@@ -307,7 +309,8 @@ class Synthesizer:
             options = keywords.for_staged_labels(options, list(examples.table.columns) if examples.table else [])
         window = options.get("window") or keywords.lookup(self._keys, "data.transform.window")
         own, remarks = staging.stage(examples, folder, window if isinstance(window, str) else None)
-        return Input(folder, keywords.join(own | of_regions, options), remarks, examples.labels_are_names, not examples.table or examples.table.has_classes)
+        return Input(folder, keywords.join(own | of_regions, options), remarks, examples.labels_are_names, not examples.table or examples.table.has_classes,
+                     examples.people)
 
     def _stage_placeholders(self, options: dict[str, Any]) -> Input:
         if not self.class_names:
@@ -349,6 +352,25 @@ class Synthesizer:
         has_units = any(key.startswith("unit") for key in spec.get("data", {}))
         return spec, data.remarks + findings.of_init(found, has_units, flags(options) + ["--data--unusable="] * ("unusable" in spec.get("data", {})))
 
+    def _people_refusal(self, data: Input, spec: config.Config) -> str | None:
+        """Why fit stops for images in memory, whose names and other columns the program does not see."""
+        if not data.people or spec["data"].get("public") or "people" in spec["data"].get("skip_checks", ()):
+            return None
+        return explain([Problem("people", sign) for sign in data.people])
+
+    def _look(self, data: Input) -> tuple[config.Config, list[str]]:
+        """Configures a preview or a plan, in which a doubt about the units is a remark."""
+        try:
+            spec, remarks = self._configure(data, "plan")
+            refusal = self._people_refusal(data, spec)
+        except Error as error:
+            if not error.checks or not set(error.checks) <= {"people", "copies"}:
+                raise
+            overruled = ",".join([*skipped(data.options), *error.checks])
+            spec, remarks = self._configure(dataclasses.replace(data, options=data.options | {"skip_checks": overruled}), "plan")
+            refusal = str(error)
+        return spec, remarks + ([f"fit will stop unless this is mended or overruled: {refusal}"] if refusal else [])
+
     def _tell(self, remarks: list[str], draft_name: str) -> None:
         found = self._workspace.folder / f"{draft_name}.private.txt"
         whole = found.read_text(encoding="utf-8") if self._show_private else f"what dploda found in the images, for their owner: {found}"
@@ -356,6 +378,8 @@ class Synthesizer:
 
     def _begin(self, data: Input, request: dict[str, Any], drafter: Drafter | None = None) -> config.Config:
         spec, remarks = self._configure(data, "fit", drafter)
+        if refusal := self._people_refusal(data, spec):
+            raise Refused(refusal, ["people"])
         self._tell(remarks, "fit")
         found = config.read(self._workspace.folder / "fit.yaml")["data"]["folder"]  # may lie within the given one
         config.write(self._workspace.request, request | {"labels_are_names": data.labels_are_names, "within": os.path.relpath(found, data.folder), "regions_version": 2})
@@ -427,6 +451,9 @@ class Synthesizer:
             if refusal := self._second_budget():
                 raise Refused(refusal)
             run = query("run", self._workspace.config, "--dry-run", "--state", self._state)
+            if run.get("refused_for_noise"):  # before the domain gets a budget that is too small
+                noise = "the noise exceeds what the images can teach: take a larger ε, more units or fewer classes; plan() says what would help"
+                raise Refused(explain([Problem("noise", noise, ("epsilon",))]), ["noise"])
             epsilon = run["epsilon_budget"] if self._domain_epsilon is None else self._domain_epsilon
             query("domain", "register", self.domain, *flags({"epsilon": epsilon, "delta": run["delta"], "unit": run["unit"], "adjacency": run["adjacency"]}), *self._site)
         elif self._domain_epsilon not in (None, known.epsilon):

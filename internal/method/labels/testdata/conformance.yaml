@@ -5,7 +5,7 @@ data:
   kind: folder
   class_names: [a, b, c]
   nominal_size: 300
-  skip_checks: [empty_class]
+  skip_checks: [empty_class, noise]
   table: {file: metadata.csv, image: file_name, label: label}
   attributes:
     - {column: sex, kind: category, values: [female, male]}

@@ -1,0 +1,98 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/data/problem"
+	"github.com/dploda/dploda/internal/display/terminal"
+)
+
+// problemsVariable, set to json, also writes each problem of a refusal to standard error as a line of JSON,
+// without private names or counts.
+const problemsVariable = "DPLODA_PROBLEMS"
+
+// flagOfKey has the config keys whose flag of 'dploda init' is not their last part.
+var flagOfKey = map[string]string{
+	"data.class_names": "class", "data.attributes": "label", "data.annotations.values": "kind",
+}
+
+// flagFor returns the name of the flag that writes a config key.
+func flagFor(key string) string {
+	return cmp.Or(flagOfKey[key], strings.ReplaceAll(key[strings.LastIndex(key, ".")+1:], "_", "-"))
+}
+
+// aboutFlags returns the line that follows an error about images and names the flags for it; "" if there is none.
+func aboutFlags(cmd *cobra.Command, err error) string {
+	var problems problem.List
+	switch {
+	case cmd == nil:
+	case errors.As(err, &problems):
+		return flagsOf(cmd, problems)
+	case errors.As(err, new(dataset.SurveyError)) && cmd.Flag("table") == nil:
+		return "\nThe flags for reading a folder are those of 'dploda init'."
+	}
+	return ""
+}
+
+// flagsOf returns a line with the flags that set what some problems ask for. It names init unless cmd has them all.
+func flagsOf(cmd *cobra.Command, problems problem.List) string {
+	var settings []problem.Setting
+	for _, p := range problems {
+		settings = append(settings, p.Settings...)
+	}
+	if checks := problems.Checks(); checks != nil {
+		settings = append(settings, problem.Setting{Key: "data.skip_checks", Value: strings.Join(checks, ",")})
+	}
+	var flags []string
+	head := "\nAs flags: "
+	for _, s := range settings {
+		name := flagFor(s.Key)
+		if cmd.Flag(name) == nil {
+			head = "\nAs flags of 'dploda init': "
+		}
+		flag := "--" + name
+		switch {
+		case strings.Contains(s.Value, "*") && !strings.Contains(s.Value, "'"): // as the manual writes patterns
+			flag += " '" + s.Value + "'"
+		case s.Value != "":
+			flag += " " + terminal.Quote(s.Value)
+		}
+		if !slices.Contains(flags, flag) {
+			flags = append(flags, flag)
+		}
+	}
+	if flags == nil {
+		return ""
+	}
+	return head + terminal.Harmless(strings.Join(flags, ", "))
+}
+
+type problemEvent struct {
+	Event   string   `json:"event"`
+	Check   string   `json:"check"`
+	Summary string   `json:"summary"`
+	Flags   []string `json:"flags"`
+}
+
+// writeProblems writes the problems of an error for a program that has asked for them.
+func writeProblems(err error) {
+	var problems problem.List
+	if os.Getenv(problemsVariable) != "json" || !errors.As(err, &problems) {
+		return
+	}
+	lines := &jsonLines{out: os.Stderr}
+	for _, p := range problems.Redacted() {
+		flags := []string{}
+		for _, s := range p.Settings {
+			flags = append(flags, flagFor(s.Key))
+		}
+		lines.write(problemEvent{"problem", p.Check, p.Summary(), flags})
+	}
+}

@@ -1,0 +1,66 @@
+package preflight
+
+import (
+	"fmt"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/data/problem"
+	"github.com/dploda/dploda/internal/data/survey"
+	"github.com/dploda/dploda/internal/display/terminal"
+)
+
+// people finds signs that one person lies in several units, and is protected less than ε says.
+func (d Data) people() problem.List {
+	if opened, ok := d.Images.(*dataset.Opened); ok {
+		return opened.People(d.Units)
+	}
+	return nil
+}
+
+// strangers finds a unit that seems to join unrelated people, whose images then count as one.
+func (d Data) strangers() *problem.Problem { return d.Units.Merged() }
+
+// A few stray pairs are in most collections, and get a remark. From so many copies, or so many units
+// with one image, a run is refused.
+const manyCopies, manyUnitsOfAnImage = 10, 4
+
+// equalCopies finds images that lie in several units: one in k units is protected by k·ε only.
+func (d Data) equalCopies() *problem.Problem {
+	c := d.copies
+	if c.Equal.Count < manyCopies && c.MostUnits < manyUnitsOfAnImage {
+		return nil
+	}
+	return &problem.Problem{
+		Cause: "images are there more than once, pixel for pixel, and ε holds for each copy on its own",
+		Evidence: fmt.Sprintf("%s equal to an earlier one, such as %s; one lies in %d units",
+			terminal.Count(c.Equal.Count, "image"), c.Equal.First, c.MostUnits),
+		Remedy:   "remove the copies, or make them one unit with data.units",
+		Settings: problem.Keys("data.units"),
+	}
+}
+
+// augmentedCopies finds files that are named as flipped or rotated copies of another unit's.
+func (d Data) augmentedCopies() *problem.Problem {
+	c := d.copies.Augmented
+	if c.Count == 0 {
+		return nil
+	}
+	p := survey.AugmentedCopies(c.Count, c.First)
+	p.Minor = c.Count < manyCopies
+	return &p
+}
+
+// largeDelta finds δ·n ≥ 1 for the true number n of units. A config is checked against the declared number only.
+func (d Data) largeDelta() *problem.Problem {
+	n := d.Units.Len() + d.OtherSitesUnits
+	if d.Config.Public || d.Delta*float64(n) < 1 {
+		return nil
+	}
+	return &problem.Problem{
+		Cause: "there are so many more units than data.nominal_size declares " +
+			"that privacy.delta allows one of them to be published",
+		Evidence: fmt.Sprintf("%s at δ %g", terminal.Count(n, "unit"), d.Delta),
+		Remedy:   "declare about how many there are, and choose a privacy.delta well below one over their number",
+		Settings: problem.Keys("data.nominal_size", "privacy.delta"),
+	}
+}
