@@ -115,7 +115,9 @@ func checkShared(t *testing.T, out string) {
 	for _, e := range entries {
 		names = append(names, e.Name())
 	}
-	const want = "PRIVACY.md README.md adapter.safetensors confusion.png curve.png events.out.tfevents.0000000000.dploda images mixture.safetensors privacy.json report.html report.json samples.npz samples.png"
+	const want = "PRIVACY.md README.md adapter.safetensors config.json confusion.png curve.png diffusion_pytorch_model.safetensors dploda.json " +
+		"events.out.tfevents.0000000000.dploda images mixture.py mixture.safetensors model_index.json pipeline.py privacy.json report.html report.json " +
+		"samples.npz samples.png scheduler_config.json"
 	if got := strings.Join(names, " "); err != nil || got != want {
 		t.Errorf("share/ holds %s, want %s (%v)", got, want, err)
 	}

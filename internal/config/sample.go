@@ -22,6 +22,8 @@ type Sample struct {
 	Tune bool `yaml:"tune,omitempty" json:"tune,omitempty"`
 	// Eta sets how much fresh noise the ddim sampler adds: none at 0, and as much as ddpm at 1.
 	Eta float64 `yaml:"eta" json:"eta"`
+	// Unrounded gives each value 16 bits. It follows from the formats of `dploda sample`, and is no key.
+	Unrounded bool `yaml:"-" json:"unrounded,omitempty"`
 }
 
 // NetworkSteps counts the refinement too.

@@ -43,7 +43,7 @@ func TestDemoIsARealTask(t *testing.T) {
 	if spent := *report.EpsilonSpent; spent <= 0 || spent > report.EpsilonBudget {
 		t.Errorf("ε %.4f of %g", spent, report.EpsilonBudget)
 	}
-	for _, name := range []string{"samples.png", "samples.npz", "images", sampling.AdapterFile, sampling.MixtureFile, "guide.safetensors", "privacy.json", "PRIVACY.md", "report.json"} {
+	for _, name := range []string{"model_index.json", "pipeline.py", "samples.png", "samples.npz", "images", sampling.AdapterFile, sampling.MixtureFile, "guide.safetensors", "privacy.json", "PRIVACY.md", "report.json"} {
 		if _, err := os.Stat(filepath.Join(out, "share", name)); err != nil {
 			t.Error(err)
 		}

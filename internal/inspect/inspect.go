@@ -110,6 +110,7 @@ var fileFormats = []fileFormat{
 	{begins(statementTitle), regexp.MustCompile(`^PRIVACY\.md$`), inspectStatementText},
 	{nil, regexp.MustCompile(`\.ya?ml$`), inspectConfig},
 	{nil, regexp.MustCompile(`^table\.(md|tex)$`), note("comparison-table", "a comparison's table, for a paper; results.json beside it has its figures")},
+	{nil, regexp.MustCompile(`^(pipeline|guide|mixture|labels)\.py$`), note("pipeline-code", "code by which diffusers draws images from this folder")},
 	{nil, regexp.MustCompile(`^README\.md$`), note("card", "a description of the folder that it is in, such as a data set card")},
 	{nil, regexp.MustCompile(`^(metadata|origins)\.csv$`), note("image-table", "the labels or origins of the images beside it")},
 	{nil, regexp.MustCompile(`^\.dploda\.sha256$`), note("record", "the hashes by which dploda tells its own files in this folder from yours")},
@@ -210,7 +211,7 @@ func inspectKnownFolder(path string, entries []fs.DirEntry) (facts, error) {
 		return inspectRun(path)
 	case isAutoencoder(path):
 		return inspectAutoencoder(path)
-	case pretrained.IsFolder(path):
+	case pretrained.IsFolder(path) && !disk.Exists(path, "report.json"): // a run's share/ holds more than a network
 		return inspectBase(path)
 	case disk.Exists(path, pretrainState):
 		return inspectSections(filepath.Join(path, pretrainState))

@@ -46,6 +46,12 @@ var jsonKinds = []struct {
 	{[]string{"format", "sample", "evaluate"}, func(path string, _ []byte) (facts, error) {
 		return note("devices", "the device types that drew a stage's images and trained its classifiers")(path)
 	}},
+	{[]string{"_class_name", "unet", "scheduler"}, func(path string, _ []byte) (facts, error) {
+		return note("pipeline-index", "the parts and settings by which diffusers draws images from this folder")(path)
+	}},
+	{[]string{"_class_name", "num_train_timesteps"}, func(path string, _ []byte) (facts, error) {
+		return note("scheduler", "the noise schedule of the network beside it, for diffusers")(path)
+	}},
 	{[]string{"peft_type", "target_modules"}, func(path string, _ []byte) (facts, error) {
 		return note("peft-config", "how PEFT attaches the adapter beside it")(path)
 	}},

@@ -10,7 +10,7 @@ import (
 
 // Draw returns the pixels and the soft labels of the images with these indices, in their order.
 func Draw(ctx context.Context, c *sampler.Compiled, indices []int) (pixels []uint8, labels []float32, _ error) {
-	size, places := c.Base.Codec().Size(), make(map[int]int, len(indices))
+	size, places := c.ImageBytes(), make(map[int]int, len(indices))
 	for place, i := range indices {
 		places[i] = place
 	}
@@ -24,7 +24,7 @@ func Draw(ctx context.Context, c *sampler.Compiled, indices []int) (pixels []uin
 	}
 	rest := pixels
 	for from, to := range Ranges(indices) {
-		some, err := c.Label(ctx, from, rest[:(to-from)*size])
+		some, err := c.Label(ctx, from, c.Rounded(rest[:(to-from)*size]))
 		if err != nil {
 			return nil, nil, err
 		}

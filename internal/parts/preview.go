@@ -21,6 +21,7 @@ const previewClasses = 20
 func Preview(g *sampler.Generator, path string, show func(dataset.Dataset), obs watch.Observer) func([]int, []uint8) {
 	shape, rows, names := g.Base.Codec().Image, map[int][]images.Image{}, images.Legible(g.Classes)
 	return func(indices []int, pixels []uint8) {
+		pixels = g.Rounded(pixels)
 		labels, changed := make([]uint16, len(indices)), false
 		for k, i := range indices {
 			class := g.Class(i)

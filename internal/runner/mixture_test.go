@@ -148,6 +148,7 @@ func drawInPyTorch(t *testing.T, python, script string, spec *config.RunSpec, op
 	share, example := filepath.Join(opts.Out, "share"), filepath.Join("..", "..", "examples", "python", "sample.py")
 	for _, arguments := range [][]string{
 		{"-c", script, export(sampling.ExportDiffusers), filepath.Join(share, "samples.npz")},
+		{"-c", script, share, filepath.Join(share, "samples.npz")},
 		{example, share, "--base", spec.Base, "--check", filepath.Join(export(sampling.ExportCheck), sampling.CheckFile)},
 		{example, share, "--base", spec.Base, "--out", filepath.Join(t.TempDir(), "images.npz")},
 	} {

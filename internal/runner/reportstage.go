@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
+	"github.com/dploda/dploda/pipeline/sampling"
 )
 
 // reportStage writes the statement, the report and the rest of share/. With its mark the run is complete.
@@ -80,10 +81,15 @@ func writeReport(ctx context.Context, p *prepared, d *dispatcher, s *samples, e 
 	return rep, err
 }
 
-// writeCard writes the data set card of the synthetic images.
+// writeCard makes share/ a pipeline of diffusers, and writes the card of that and of the synthetic images.
 func writeCard(p *prepared, m *model, rep *results.Report) error {
+	pipeline, err := sampling.AddPipeline(p.folder.Share(), m.Generator, &m.recipe)
+	if err != nil {
+		return err
+	}
 	card := results.DatasetCard{
 		Run:          rep.Name,
+		Pipeline:     pipeline,
 		TestMode:     rep.TestMode,
 		Classes:      p.Classes,
 		Label:        m.Class,

@@ -136,7 +136,7 @@ type Renderer struct {
 	Render func(ctx context.Context, c *Compiled, indices []int, out Sink) error
 }
 
-// A Sink takes an image as bytes in CHW order, and must copy what it keeps.
+// A Sink takes an image in CHW order, of Generator.ImageBytes, and must copy what it keeps.
 type Sink = func(index int, image []uint8) error
 
 // A Crediter hands out images that others have made.

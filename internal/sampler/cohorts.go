@@ -157,9 +157,9 @@ func (c *Compiled) steer(ctx context.Context, members []int, out Sink) error {
 				return err
 			}
 		}
-		pixels := make([]uint8, len(cohorts[0].Images[0]))
+		var pixels []uint8
 		for j := range len(cohorts) * size {
-			diffusion.Bytes(pixels, cohorts[j/size].Images[j%size])
+			pixels = diffusion.Quantize(pixels[:0], cohorts[j/size].Images[j%size], c.Settings.Unrounded)
 			if err := out(members[first+j], pixels); err != nil {
 				return err
 			}

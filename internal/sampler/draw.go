@@ -32,7 +32,7 @@ func (g *Generator) Compile() (_ *Compiled, err error) {
 		Prediction: g.Base.Traits.Prediction, Codec: g.Base.Thumbnails().Codec(),
 		Kind: samplerKind(g.Settings.Sampler), Steps: g.Settings.Steps, Eta: g.Settings.Eta,
 		Guidance: float32(g.Settings.Guidance), Autoguidance: g.Settings.Autoguidance, EndNoise: g.endNoise(),
-		Key: g.Key, Threads: g.Device.Streams(g.Threads),
+		Key: g.Key, Threads: g.Device.Streams(g.Threads), Unrounded: g.Settings.Unrounded && g.networkIsLast(),
 	}}
 	if c.Denoiser, err = g.denoiser(); err != nil {
 		return nil, err
@@ -45,13 +45,19 @@ func (g *Generator) Compile() (_ *Compiled, err error) {
 		return nil, err
 	}
 	if a := g.Base.Autoencoder; a != nil {
-		if c.Sampler.Decoder, err = a.Decoder(g.Device, max(1, g.Threads), g.Base.Codec().Image); err != nil {
+		decoder, err := a.Decoder(g.Device, max(1, g.Threads), g.Base.Codec().Image)
+		if err != nil {
 			return nil, err
 		}
+		decoder.Unrounded = c.Sampler.Unrounded
+		c.Sampler.Decoder = decoder
 	}
 	for _, s := range Links[Supplier](g) {
 		if c.renderers[s.Origin()], err = s.Renderer(g); err != nil {
 			return nil, err
+		}
+		if g.Settings.Unrounded {
+			c.renderers[s.Origin()] = widened(c.renderers[s.Origin()])
 		}
 	}
 	if c.steering, err = g.compileSteering(); err != nil {
@@ -119,7 +125,7 @@ func denoise(ctx context.Context, c *Compiled, indices []int, out Sink) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var failed error
-	enlarge := newEnlarger(c.Sampler.Codec.Image, c.Base.Codec().Image)
+	enlarge := newEnlarger(c.Sampler.Codec.Image, c.Base.Codec().Image, c.Settings.Unrounded)
 	err := c.Sampler.Sample(ctx, c.Denoiser, c.Requests(indices), func(i int, image []uint8) {
 		if failed != nil {
 			return
@@ -132,7 +138,7 @@ func denoise(ctx context.Context, c *Compiled, indices []int, out Sink) error {
 }
 
 // newEnlarger interpolates thumbnails, where no Steerer gives them detail. It reuses its result.
-func newEnlarger(from, to device.Shape) func([]uint8) []uint8 {
+func newEnlarger(from, to device.Shape, unrounded bool) func([]uint8) []uint8 {
 	if from == to {
 		return func(image []uint8) []uint8 { return image }
 	}
@@ -141,7 +147,7 @@ func newEnlarger(from, to device.Shape) func([]uint8) []uint8 {
 	return func(image []uint8) []uint8 {
 		diffusion.Levels(small, image)
 		resample.Scale(scaler, large, small)
-		diffusion.Bytes(pixels, large)
+		pixels = diffusion.Quantize(pixels[:0], large, unrounded)
 		return pixels
 	}
 }

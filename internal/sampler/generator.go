@@ -57,7 +57,7 @@ func (g *Generator) Sample(ctx context.Context, n int) (*dataset.Memory, error) 
 		labels[i] = uint16(g.Class(i))
 	}
 	err = d.Draw(ctx, Range(0, n), func(i int, image []uint8) error {
-		copy(pixels[i*codec.Size():], image)
+		copy(pixels[i*codec.Size():], g.Rounded(image))
 		return nil
 	})
 	if err != nil {

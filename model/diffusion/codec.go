@@ -2,7 +2,10 @@ package diffusion
 
 import (
 	"cmp"
+	"encoding/binary"
 	"fmt"
+	"math"
+	"slices"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/numeric/linalg"
@@ -120,5 +123,33 @@ func Bytes(dst []uint8, values []float32) {
 		default:
 			dst[i] = 0
 		}
+	}
+}
+
+// Quantize appends values in [-1, 1] to dst: as Bytes does or, if unrounded, as big-endian 16-bit values.
+// RoundWords makes of the latter exactly the former.
+func Quantize(dst []uint8, values []float32, unrounded bool) []uint8 {
+	if !unrounded {
+		dst = slices.Grow(dst, len(values))
+		Bytes(dst[len(dst):][:len(values)], values)
+		return dst[:len(dst)+len(values)]
+	}
+	var rounded [1]uint8
+	for i, v := range values {
+		Bytes(rounded[:], values[i:i+1])
+		middle := 257 * int(rounded[0])
+		word := middle
+		if v > -1 && v < 1 { // the bounds undo the rounding errors of float32 in Bytes
+			word = min(max(int(math.Round((float64(v)+1)*32767.5)), middle-128), middle+128)
+		}
+		dst = binary.BigEndian.AppendUint16(dst, uint16(word))
+	}
+	return dst
+}
+
+// RoundWords fills dst with the nearest bytes of big-endian 16-bit values.
+func RoundWords(dst, words []uint8) {
+	for i := range dst {
+		dst[i] = uint8((int(binary.BigEndian.Uint16(words[2*i:])) + 128) / 257)
 	}
 }

@@ -118,7 +118,7 @@ func (g *group) finish(ctx context.Context, lanes int, out func(lane int, image 
 	}
 	for i := range lanes {
 		g.s.Codec.Shuffle(g.pixels, g.lanes[i].x[:n])
-		Bytes(g.bytes, g.s.Codec.Reduce(g.pixels))
+		g.bytes = Quantize(g.bytes[:0], g.s.Codec.Reduce(g.pixels), g.s.Unrounded)
 		out(i, g.bytes)
 	}
 	return nil

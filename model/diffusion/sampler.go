@@ -62,6 +62,7 @@ type Sampler struct {
 	Prediction Prediction
 	Codec      Codec
 	Decoder    Decoder // where the codec has latents
+	Unrounded  bool    // images have 16-bit values, as Quantize makes them; a Decoder decides that itself
 	Kind       Kind
 	Steps      int
 	Eta        float64

@@ -31,7 +31,9 @@ type DatasetCard struct {
 	Origins  Origins
 	Public   *PublicImages
 	Notes    []string // sentences about how the images were sampled
-	Parquet  string   // the file that is read in the place of images/, if there is one
+	// Pipeline has sentences about the pipeline of diffusers that the folder is; nil if it is none.
+	Pipeline []string
+	Parquet  string // the file that is read in the place of images/, if there is one
 
 	Metadata     *images.Metadata // nil where an image has one label
 	Regions      regions.Schema

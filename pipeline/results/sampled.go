@@ -47,6 +47,9 @@ type Sampled struct {
 	// Extrapolated says that the released counts cannot tell whether any real image of a drawn class meets Where.
 	Extrapolated bool `json:"extrapolated,omitempty"`
 
+	// Window are the original values of black and white, in a sampling with 16 bits whose run states these.
+	Window []int `json:"window,omitempty"`
+
 	// Regions are of a run with masks or boxes. Every image has the kinds that are true in WhereKinds, and lacks those that are false.
 	Regions    regions.Schema  `json:"regions,omitzero"`
 	WhereKinds map[string]bool `json:"where_kinds,omitempty"`

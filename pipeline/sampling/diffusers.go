@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/pipeline/results"
 )
 
 // pipelineFile is what draws images in diffusers where its own pipelines cannot.
@@ -22,9 +23,62 @@ const pipelineFile = "pipeline.py"
 //go:embed pipeline.py
 var pipelineSource []byte
 
+// AddPipeline makes a run's share/ a pipeline of diffusers, and returns sentences on it for the folder's card.
+// g and recipe are those of the model that lies there, whose files stay as they are.
+func AddPipeline(share string, g *sampler.Generator, recipe *results.Recipe) (notes []string, _ error) {
+	m := &sharedModel{Recipe: recipe, base: g.Base, adapter: g.Adapter, linked: g}
+	b, err := m.merged()
+	if err != nil {
+		return nil, err
+	}
+	notes = []string{"The code that diffusers is to trust is in this folder's .py files."}
+	for _, e := range m.Exports() {
+		if e.Card != "" {
+			notes = append(notes, e.Card)
+		}
+	}
+	if !m.regions().Empty() {
+		notes = append(notes, "The pipeline draws no masks or boxes: only `dploda sample` draws pairs.")
+	}
+	return notes, savePipeline(share, b, m)
+}
+
+// merged returns the base with all of the adapter that can be merged into it.
+func (m *sharedModel) merged() (*pretrained.Base, error) {
+	linear := *m.adapter
+	if nonlinear(linear.Spec) {
+		linear.Spec.Kind = adapter.None // leaves the class embedding
+	}
+	merged, err := linear.Merge(m.base.Base)
+	if err != nil {
+		return nil, err
+	}
+	b := &pretrained.Base{Base: merged, Traits: m.base.Thumbnails().Traits, Autoencoder: m.base.Autoencoder}
+	b.Traits.NoLabelRow = b.Traits.NoLabelRow || m.adapter.Spec.Classes > 0
+	b.Traits.HoldRun(m.RunID, m.Public || m.adapter.TestMode) // which needs public images
+	return b, nil
+}
+
 // saveForDiffusers writes a network with all that diffusers needs to draw images with it.
 // run is the one that trained it, nil for a base alone.
 func saveForDiffusers(folder string, b *pretrained.Base, run *sharedModel) error {
+	if err := savePipeline(folder, b, run); err != nil {
+		return err
+	}
+	c := &card{Traits: b.Traits, Labels: b.PublicClasses(), Run: run, OwnPipeline: ownPipeline(b)}
+	if run != nil {
+		c.Traits.Image = run.base.Traits.Image // the network's may be thumbnails
+		for _, name := range run.unmergedFiles() {
+			if err := disk.Write(filepath.Join(folder, name), run.files[name]); err != nil {
+				return err
+			}
+		}
+	}
+	return writeCard(folder, networkCard, c)
+}
+
+// savePipeline writes the network, the pipeline's settings and its code.
+func savePipeline(folder string, b *pretrained.Base, run *sharedModel) error {
 	if err := b.Save(folder); err != nil {
 		return err
 	}
@@ -41,18 +95,14 @@ func saveForDiffusers(folder string, b *pretrained.Base, run *sharedModel) error
 		files[pipelineFile] = slices.Clone(pipelineSource)
 	}
 	if run != nil {
-		run.addToPipeline(files)
+		run.addModules(files)
 	}
 	for name, content := range files {
 		if err := disk.Write(filepath.Join(folder, name), content); err != nil {
 			return err
 		}
 	}
-	c := &card{Traits: b.Traits, Labels: b.PublicClasses(), Run: run, OwnPipeline: ownPipeline(b)}
-	if run != nil {
-		c.Traits.Image = run.base.Traits.Image // the network's may be thumbnails
-	}
-	return writeCard(folder, networkCard, c)
+	return nil
 }
 
 // Exports are the links' parts of an export.
@@ -63,17 +113,27 @@ func (m *sharedModel) Exports() (exports []sampler.Export) {
 	return exports
 }
 
-// addToPipeline adds to an export's files what cannot be merged into the network.
-func (m *sharedModel) addToPipeline(files map[string][]byte) {
+// unmergedFiles lists the run's files that the pipeline reads beside its network.
+func (m *sharedModel) unmergedFiles() (names []string) {
 	if nonlinear(m.adapter.Spec) {
-		files[AdapterFile] = m.files[AdapterFile]
+		names = append(names, AdapterFile)
 	}
+	for _, e := range m.Exports() {
+		if e.File != "" {
+			names = append(names, e.File)
+		}
+	}
+	return names
+}
+
+// addModules adds to a pipeline's files the code that reads the links' files.
+func (m *sharedModel) addModules(files map[string][]byte) {
 	for _, e := range m.Exports() {
 		if e.File == "" {
 			continue
 		}
 		module := strings.TrimSuffix(e.File, filepath.Ext(e.File))
-		files[e.File], files[module+".py"] = m.files[e.File], e.Module
+		files[module+".py"] = e.Module
 		// diffusers finds a pipeline's modules by the import lines in its source.
 		files[pipelineFile] = fmt.Appendf(files[pipelineFile], "\nfrom .%s import link\nLINKS[%q] = link\n", module, e.File)
 	}

@@ -178,3 +178,28 @@ func drawWithDiffusers(t *testing.T, export func(exportFunc) (folders []string))
 		t.Fatal(err)
 	}
 }
+
+func TestAShareGetsThePipelineOfItsExport(t *testing.T) {
+	t.Parallel()
+	r := tinyShare(t, asLoDA, true)
+	exported, _ := export(t, ExportDiffusers, r.files)
+	m, err := openShared(r.files)
+	must(t, err)
+	m.linked.Adapter = m.adapter
+	notes, err := AddPipeline(r.share, m.linked, m.Recipe)
+	must(t, err)
+	share := contents(t, r.share)
+	for name, content := range contents(t, exported) {
+		if name != cardFile && share[name] != content {
+			t.Errorf("share/ has another %s than the export", name)
+		}
+	}
+	card, err := results.DatasetCard{Classes: m.Classes, Pipeline: notes}.Text(r.share)
+	must(t, err)
+	if _, code, _ := strings.Cut(string(card), "```python\n"); !strings.HasPrefix(code, "from diffusers") {
+		t.Errorf("the card begins with other code:\n%s", card)
+	}
+	if _, err := openShared(r.files); err != nil {
+		t.Errorf("with the pipeline, the model does not open: %v", err)
+	}
+}

@@ -81,18 +81,13 @@ func exporter(opts ExportOptions, report *ExportReport) (func(folder string) err
 	}
 	switch opts.Format {
 	case ExportDiffusers:
-		linear := *m.adapter
-		if nonlinear(linear.Spec) {
-			linear.Spec.Kind = adapter.None // leaves the class embedding
+		if nonlinear(m.adapter.Spec) {
 			report.Notes = append(report.Notes, fmt.Sprintf("LoDA's adapters cannot be merged, so the pipeline attaches those in %s: its UNet2DModel alone does not have them", AdapterFile))
 		}
-		merged, err := linear.Merge(m.base.Base)
+		b, err := m.merged()
 		if err != nil {
 			return nil, err
 		}
-		b := &pretrained.Base{Base: merged, Traits: m.base.Thumbnails().Traits, Autoencoder: m.base.Autoencoder}
-		b.Traits.NoLabelRow = b.Traits.NoLabelRow || m.adapter.Spec.Classes > 0
-		b.Traits.HoldRun(m.RunID, m.Public || m.adapter.TestMode) // which needs public images
 		return diffusersWriter(b, m, report), nil
 	case ExportPEFT:
 		if kind := m.adapter.Spec.Kind; kind == adapter.Full || kind == adapter.None {

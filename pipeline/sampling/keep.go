@@ -37,6 +37,10 @@ func (f *sampling) keep(ctx context.Context, known *results.Sampled, finish bool
 			truncate(f.Sampled, max(set.EarlyEnd(), f.Kept)) // the kept images may have annotations
 		}
 	}
+	if f.Sample.Unrounded && (known.Complete || !known.Sample.Unrounded) { // what is there has been rounded
+		obs.Note("formats of 16 bits need the unrounded pixels, so the images that are there are drawn again")
+		source = func(func(int, []uint8, []float32) error) error { return nil }
+	}
 	if g, err = f.countOrigins(); err != nil {
 		return err
 	}

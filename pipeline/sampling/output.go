@@ -42,7 +42,7 @@ func outputs(s *results.Sampled) (names []string) {
 
 var (
 	// folders have a file for each image, and are merged into what is there.
-	folders = []string{imagesFolder, images.MasksFolder, images.YOLOFolder}
+	folders = []string{imagesFolder, images.MasksFolder, images.YOLOFolder, png16Folder, dicomFolder}
 	// regionTables lie beside them.
 	regionTables = []string{images.BoxesCSV, images.PairsFile, images.COCOFile, images.YOLOFile}
 )

@@ -72,7 +72,7 @@ func (f *sampling) newParts(g *sampler.Generator) *parts.Images {
 	}
 	return &parts.Images{
 		Store: f.store, Name: "from", Fingerprint: f.fingerprint(), Cohorts: cohorts, CohortLanes: parts.CohortLanes(g),
-		Size: f.size(), LabelSize: g.LabelSize(), NumberedPart: f.inPart(),
+		Size: g.ImageBytes(), LabelSize: g.LabelSize(), NumberedPart: f.inPart(),
 	}
 }
 
@@ -125,8 +125,10 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 	}
 	err = out.Prepare(func(staging string) error {
 		names := f.archives(g)
-		if slices.Contains(f.Formats, FormatFolder) {
-			names = append(names, imagesFolder)
+		for _, format := range f.Formats {
+			if format == FormatFolder || needsUnrounded(format) {
+				names = append(names, formatFile[format])
+			}
 		}
 		for _, name := range names {
 			if err := f.joinInto(ctx, staging, name, g); err != nil {
@@ -190,7 +192,7 @@ func (f *sampling) joinInto(ctx context.Context, staging, name string, g *sample
 	path, layout := filepath.Join(staging, name), f.layout(g)
 	if name == parquetFile {
 		return writeParquet(path, layout, func(add func([]uint8) error) error {
-			_, err := f.parts.Each(ctx, add)
+			_, err := f.parts.Each(ctx, func(image []uint8) error { return add(g.Rounded(image)) })
 			return err
 		})
 	}
@@ -200,7 +202,11 @@ func (f *sampling) joinInto(ctx context.Context, staging, name string, g *sample
 	}
 	var w images.Writer
 	var err error
+	pixels := g.Rounded
 	switch name {
+	case png16Folder, dicomFolder:
+		w, err = f.createUnrounded(path, layout)
+		pixels = slices.Clip
 	case labelsFile:
 		w, err = images.CreateLabels(path, layout)
 	case npzFile:
@@ -218,7 +224,7 @@ func (f *sampling) joinInto(ctx context.Context, staging, name string, g *sample
 		return err
 	}
 	defer w.Abort()
-	if soft, err = f.parts.Each(ctx, w.Add); err != nil {
+	if soft, err = f.parts.Each(ctx, func(image []uint8) error { return w.Add(pixels(image)) }); err != nil {
 		return err
 	}
 	if g.LabelSize() > 0 {

@@ -4,7 +4,7 @@
     pipe = DiffusionPipeline.from_pretrained("FOLDER", trust_remote_code=True)  # this file
     images = pipe(batch_size=8).images
 
-`dploda export` wrote it, since UNet2DModel alone does not say how images go in: through
+dploda wrote it, since UNet2DModel alone does not say how images go in: through
 an autoencoder and pixel-unshuffle, under a class's label, with adapters, and through the
 links that the run's other files supply.
 """

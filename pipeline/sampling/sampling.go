@@ -28,6 +28,9 @@ const (
 	FormatNPZ    = "npz"    // samples.npz
 	FormatFolder = "folder" // images/CLASS/000000.png
 	FormatGrid   = "grid"   // samples.png, the first images of each class
+	// Those of 16 bits a value, which are made of the pixels before these are rounded.
+	FormatPNG16 = "png16" // png16/CLASS/000000.png
+	FormatDICOM = "dicom" // dicom/CLASS/000000.dcm
 	// Those that other programs' evaluators read.
 	FormatRGB          = "rgb"          // samples-rgb.npz, grey images in three channels
 	FormatDPImageBench = "dpimagebench" // gen.npz
@@ -109,6 +112,9 @@ func (r *SampleReport) Summary() string {
 	for _, name := range outputs(&r.Sampled) {
 		fmt.Fprintf(&b, "  %s\n", filepath.Join(r.Out, name))
 	}
+	if s.Unrounded {
+		b.WriteString(aboutLevels(&r.Sampled) + "\n")
+	}
 	if r.Planned > s.Images {
 		fmt.Fprintf(&b, "The sampling was ended early, at %d of %d images. The command that began it draws the rest.\n", s.Images, r.Planned)
 	}
@@ -138,7 +144,7 @@ func badOption(format string, args ...any) error { return terminal.Usage(fmt.Err
 // formatFile is what a format writes into the folder.
 var formatFile = map[string]string{
 	FormatNPZ: npzFile, FormatFolder: imagesFolder, FormatGrid: gridFile, FormatRGB: rgbFile, FormatDPImageBench: benchFile, FormatParquet: parquetFile,
-	FormatCOCO: images.COCOFile, FormatYOLO: images.YOLOFolder,
+	FormatCOCO: images.COCOFile, FormatYOLO: images.YOLOFolder, FormatPNG16: png16Folder, FormatDICOM: dicomFolder,
 }
 
 // Sample draws images from a fine-tuned model into a folder, or goes on with
@@ -259,7 +265,7 @@ func (m *sharedModel) plan(opts SampleOptions, dev device.Device) (*results.Samp
 		s.Formats = append([]string{FormatFolder}, s.Formats...)
 	}
 	s.Formats = slices.Compact(slices.Sorted(slices.Values(s.Formats)))
-	return s, cmp.Or(opts.checkFormats(s.Regions), opts.Shard.check(opts.Finish))
+	return s, cmp.Or(opts.checkFormats(s.Regions), opts.Shard.check(opts.Finish), m.planUnrounded(s))
 }
 
 // settings are the run's with the options' changes.
@@ -288,8 +294,8 @@ func (opts SampleOptions) settings(s config.Sample) (config.Sample, error) {
 func (opts SampleOptions) checkFormats(schema regions.Schema) error {
 	for _, f := range opts.Formats {
 		if _, ok := formatFile[f]; !ok {
-			return badOption("--format %q is not known; choose some of %s, %s, %s, %s, %s, %s, %s and %s", f,
-				FormatNPZ, FormatFolder, FormatGrid, FormatParquet, FormatCOCO, FormatYOLO, FormatRGB, FormatDPImageBench)
+			return badOption("--format %q is not known; choose some of %s, %s, %s, %s, %s, %s, %s, %s, %s and %s", f,
+				FormatNPZ, FormatFolder, FormatGrid, FormatParquet, FormatPNG16, FormatDICOM, FormatCOCO, FormatYOLO, FormatRGB, FormatDPImageBench)
 		}
 		if (f == FormatCOCO || f == FormatYOLO) && schema.Empty() {
 			return badOption("--format %s is for masks and boxes, and this run has learnt none: leave it out", f)

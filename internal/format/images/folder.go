@@ -19,12 +19,12 @@ import (
 
 // Folder is an image folder that is being written.
 type Folder struct {
-	path    string // where it will be
-	layout  Layout
-	names   []string // of the classes' folders
-	encoder *Encoder
-	added   int
-	twins   string // the extension of files that go with images, in a folder that has no tables
+	path   string // where it will be
+	layout Layout
+	names  []string // of the classes' folders
+	encode func(i int, image []uint8) ([]byte, error)
+	added  int
+	twins  string // the files' extension, in a folder that has no tables
 }
 
 // oneBuffer lets an encoder use its compressor again: making one, of a megabyte,
@@ -59,7 +59,15 @@ func (e *Encoder) Encode(m Image) ([]byte, error) {
 // Until it is closed it lies beside its place, under a name that ends in
 // disk.PartialSuffix.
 func CreateFolder(path string, l Layout) (*Folder, error) {
-	f := &Folder{path: path, layout: l, names: l.folders(), encoder: NewEncoder()}
+	encoder := NewEncoder()
+	return CreateFolderOf(path, l, "", func(_ int, image []uint8) ([]byte, error) {
+		return encoder.Encode(Image{C: l.C, H: l.H, W: l.W, Pix: image})
+	})
+}
+
+// CreateFolderOf is CreateFolder for the files that encode makes. With an extension, the folder has no tables.
+func CreateFolderOf(path string, l Layout, extension string, encode func(int, []uint8) ([]byte, error)) (*Folder, error) {
+	f := &Folder{path: path, layout: l, names: l.folders(), encode: encode, twins: extension}
 	if err := os.RemoveAll(f.partial()); err != nil { // of one that was killed
 		return nil, err
 	}
@@ -94,8 +102,7 @@ func (f *Folder) failed(err error) error {
 
 // Add implements Writer.
 func (f *Folder) Add(image []uint8) error {
-	l := f.layout
-	file, err := f.encoder.Encode(Image{C: l.C, H: l.H, W: l.W, Pix: image})
+	file, err := f.encode(f.added, image)
 	if err != nil {
 		return f.failed(err)
 	}

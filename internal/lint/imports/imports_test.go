@@ -44,6 +44,7 @@ var layers = map[string][]string{
 	"internal/safetensors":       {"internal/storage/disk"},
 	"internal/numeric/tensors":   {}, // shapes on slices; not of what
 	"internal/format/images":     {"internal/attributes", "internal/regions", "internal/format/arrays", "internal/storage/disk", "internal/format/floatbits"},
+	"internal/format/dicomfile":  {"internal/format/images"},
 	"internal/format/arrays":     {}, // npy and idx; not of what
 	"internal/process/clock":     {},
 	"internal/format/jsonfile":   {"internal/storage/disk"},

@@ -13,8 +13,9 @@ import (
 // Decoder makes images of one shape of latents. It may be shared by goroutines.
 type Decoder struct {
 	*half
-	config   Config
-	codebook []float32 // nil without one
+	Unrounded bool // images have 16-bit values, as diffusion.Quantize makes them
+	config    Config
+	codebook  []float32 // nil without one
 }
 
 var _ diffusion.Decoder = (*Decoder)(nil)
@@ -34,7 +35,7 @@ func (d *Decoder) Decode(ctx context.Context, latents [][]float32, out func(i in
 	pixels, numbers := make([]uint8, d.whole(d.out).Len()), true
 	err := d.decode(ctx, latents, func(i int, image []float32) {
 		if numbers = numbers && kernel.Clamp(image, 1); numbers {
-			diffusion.Bytes(pixels, image)
+			pixels = diffusion.Quantize(pixels[:0], image, d.Unrounded)
 			out(i, pixels)
 		}
 	})
