@@ -19,6 +19,7 @@ import (
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/process/logs"
 	"github.com/dploda/dploda/internal/process/safeguard"
+	"github.com/dploda/dploda/internal/setup/forecast"
 )
 
 // Exit codes. An interrupted run that has checkpointed exits 0: the same
@@ -29,12 +30,9 @@ const (
 	exitUsage  = 2
 )
 
-// garbagePercent of the live heap is half of Go's default. The heap is mostly numbers, which a collection need not read.
-const garbagePercent = 50
-
 func main() {
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(garbagePercent)
+		debug.SetGCPercent(forecast.GarbagePercent)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// A second signal ends the program at once: no moment is a wrong one.

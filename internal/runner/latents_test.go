@@ -223,7 +223,7 @@ func TestPlansCountLatents(t *testing.T) {
 	must(t, err)
 	size := int(f.Latents.ImageBytes / 60)
 	moreImages := dataset.Footprint(config.KindIdx, 600, size) - dataset.Footprint(config.KindIdx, 60, size)
-	if more := many.MemoryBytes - few.MemoryBytes; more != 9*f.Latents.MemoryBytes+moreImages || !strings.Contains(many.Text(), "# latents: 2x9x9") {
+	if more := many.MemoryBytes - few.MemoryBytes; more != 9*f.Latents.MemoryBytes*3/2+moreImages || !strings.Contains(many.Text(), "# latents: 2x9x9") {
 		t.Errorf("ten times the images take %d bytes more:\n%s", more, many.Text())
 	}
 }

@@ -88,9 +88,8 @@ func TestTheValidatorFindsNoError(t *testing.T) {
 	folder := writeExamples(t)
 	for name := range examples() {
 		output, _ := exec.Command(validator, filepath.Join(folder, name)).CombinedOutput() // the lines say why it fails
-		t.Logf("%s: %s", name, output)
 		if !bytes.Contains(output, []byte("SCImage")) {
-			t.Errorf("%s is not taken for a Secondary Capture image", name)
+			t.Errorf("%s is not taken for a Secondary Capture image: %s", name, output)
 		}
 		for line := range strings.Lines(string(output)) {
 			// Debian's validator is older than the attribute Synthetic Data.

@@ -30,7 +30,7 @@ type ResolvedPlan struct {
 	Mechanisms    []privacy.StatementPhase `json:"mechanisms"`
 	Workers       int                      `json:"workers"`
 	Threads       int                      `json:"threads_per_worker"`
-	MemoryBytes   int64                    `json:"memory_bytes"`    // of the workers, from the plan itself
+	MemoryBytes   int64                    `json:"memory_bytes"`    // the run's peak, from the plan itself
 	Config        string                   `json:"config"`          // resolved YAML
 	Notes         []string                 `json:"notes,omitempty"` // what to know before the budget is spent
 	Latents       *Latents                 `json:"latents,omitempty"`

@@ -55,20 +55,42 @@ func (l *Latents) Text(unit string) string {
 		l.Shape[0], l.Shape[1], l.Shape[2], l.Autoencoder, terminal.Bytes(l.MemoryBytes), terminal.Bytes(l.ImageBytes), each, terminal.Bytes(l.EncoderBytes), terminal.Bytes(l.DecoderBytes))
 }
 
-// Memory is what the config's workers take together, in bytes, with the nominal number of images
-// in each process. l may be nil.
+// GarbagePercent is how far the program lets its heap grow beyond what is live, which is half of Go's default.
+// The heap is mostly numbers, which a collection need not read.
+const GarbagePercent = 50
+
+// withGarbage returns the peak of a heap that has so many live bytes. Every step leaves garbage, so a run reaches it.
+func withGarbage(live int64) int64 { return live + live*GarbagePercent/100 }
+
+// Memory returns the peak of the run's processes together, in bytes, with the nominal number of images
+// in each. l may be nil.
 func Memory(r *runplan.Plan, l *Latents) (int64, error) {
-	training, err := workerMemory(r)
+	worker, err := workerMemory(r)
 	w, d := r.Spec.Workers, r.Spec.Data
 	processes, readers := int64(1), int64(1)
+	var live int64
 	if w.Processes {
-		processes, readers = int64(w.Count), int64(w.Count)+1
+		processes = int64(w.Count)
+		readers = processes + 1
+		live = coordinatorMemory(r)
 	}
-	images := readers * dataset.Footprint(d.Kind, d.NominalSize, r.Base.Codec().Image.Len())
-	if l == nil {
-		return int64(w.Count)*training + images, err
+	if l != nil {
+		worker = max(worker, l.EncoderBytes, l.DecoderBytes)
+		live += processes * l.MemoryBytes
 	}
-	return int64(w.Count)*max(training, l.EncoderBytes, l.DecoderBytes) + processes*l.MemoryBytes + images, err
+	live += int64(w.Count) * worker
+	// The footprint is measured, and has its garbage.
+	return withGarbage(live) + readers*dataset.Footprint(d.Kind, d.NominalSize, r.Base.Codec().Image.Len()), err
+}
+
+// coordinatorMemory returns the bytes of the networks that a coordinator holds in a process of its own.
+func coordinatorMemory(r *runplan.Plan) int64 {
+	bytes := r.HostBytes(0)
+	if e := r.Encoder; e != nil {
+		const weightsPerLayer = 12 // times the squared width
+		bytes += 4 * weightsPerLayer * int64(e.Layers*e.Width*e.Width)
+	}
+	return bytes
 }
 
 // workerMemory compiles the training step and returns what a worker takes, in bytes.

@@ -8,7 +8,7 @@ import (
 	"github.com/dploda/dploda/internal/runplan"
 )
 
-func TestMemoryCountsTheGuidesCache(t *testing.T) {
+func TestMemoryCountsTheGuidesCacheAndItsGarbage(t *testing.T) {
 	memory := func(text string) int64 {
 		spec, err := config.ParseRun("run.yaml", []byte("base: builtin:demo\nworkers: {count: 2}\n"+text), nil)
 		if err != nil {
@@ -25,7 +25,8 @@ func TestMemoryCountsTheGuidesCache(t *testing.T) {
 		return bytes
 	}
 	// An image has about 7,400 features of one byte. Units may have any number of images.
-	for units, want := range map[string]int64{"": 2 * 10_000 * 7400, ", units: units.csv": 2 * phase.CacheBytes} {
+	for units, cache := range map[string]int64{"": 2 * 10_000 * 7400, ", units: units.csv": 2 * phase.CacheBytes} {
+		want := cache * 3 / 2
 		data := "data: {kind: idx, public: true, class_names: [a, b], nominal_size: 10000" + units + "}\n"
 		if got := memory(data+"guide: {format: 6}") - memory(data); got < want || got > want+want/10 {
 			t.Errorf("%sthe guide adds %d bytes, want %d", data, got, want)
