@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/pipeline/results"
 )
 
 // Path says what is in a file or folder that dploda writes: value encodes as
@@ -217,6 +218,8 @@ func inspectKnownFolder(path string, entries []fs.DirEntry) (facts, error) {
 		return inspectSections(filepath.Join(path, pretrainState))
 	case disk.Exists(path, "ledger", "raft.db"):
 		return inspectState(path)
+	case disk.Exists(path, "..", results.SampledFile) && slices.Contains([]string{"png16", "dicom"}, filepath.Base(path)):
+		return note("unrounded-images", "synthetic images of 16 bits, in a folder for each class")(path)
 	case besidePairs(path) && filepath.Base(path) == images.MasksFolder:
 		return note("masks", "a mask for each image beside it: PNG files whose palette's indices are 0 or a category")(path)
 	case besidePairs(path) && filepath.Base(path) == images.YOLOFolder:

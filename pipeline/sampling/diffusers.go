@@ -33,6 +33,9 @@ func AddPipeline(share string, g *sampler.Generator, recipe *results.Recipe) (no
 	}
 	notes = []string{"The code that diffusers is to trust is in this folder's .py files."}
 	for _, e := range m.Exports() {
+		for _, note := range g.Notes() { // which the card has already
+			e.Card = strings.TrimPrefix(e.Card, note+" ")
+		}
 		if e.Card != "" {
 			notes = append(notes, e.Card)
 		}

@@ -56,6 +56,7 @@ var allowedCalls = map[string]string{
 	`internal/parts: obs.Note(fmt.Sprintf("there is no preview: %v", err))`:                                                      "an error of writing synthetic images",
 	`pipeline/sampling: obs.Note("waiting for another dploda that works in " + f.path)`:                                          "the folder that the user named",
 	`pipeline/sampling: obs.Note(fmt.Sprintf("no images are kept from %s: %v", filepath.Join(f.path, formatFile[format]), err))`: "an error of reading synthetic images",
+	`pipeline/sampling: obs.Note("formats of 16 bits need the unrounded pixels, so the images that are there are drawn again")`:  "a constant",
 	`pipeline/sampling: obs.Note(strings.Join(folder.Conditions(), " "))`:                                                        "public labels, and what their noised counts say",
 	`pipeline/sampling: obs.Stage("keep the images that are there")`:                                                             "a constant name",
 	`internal/runner: d.obs.Note(fmt.Sprintf("the sampling ends early, at %d of %d images", set.Len(), planned))`:                "counts of synthetic images",
