@@ -20,14 +20,17 @@ func (d Data) people() problem.List {
 // strangers finds a unit that seems to join unrelated people, whose images then count as one.
 func (d Data) strangers() *problem.Problem { return d.Units.Merged() }
 
-// A few stray pairs are in most collections, and get a remark. From so many copies, or so many units
-// with one image, a run is refused.
-const manyCopies, manyUnitsOfAnImage = 10, 4
+// manyUnitsOfAnImage is the number of units with one image from which a run is refused.
+const manyUnitsOfAnImage = 4
+
+// ManyCopies reports whether the copies among some images refuse a run: at least 10, and 1 in 500. A few stray pairs
+// are in most collections, and get a remark.
+func ManyCopies(copies, images int) bool { return copies >= 10 && 500*copies >= images }
 
 // equalCopies finds images that lie in several units: one in k units is protected by k·ε only.
 func (d Data) equalCopies() *problem.Problem {
 	c := d.copies
-	if c.Equal.Count < manyCopies && c.MostUnits < manyUnitsOfAnImage {
+	if !ManyCopies(c.Equal.Count, d.Images.Len()) && c.MostUnits < manyUnitsOfAnImage {
 		return nil
 	}
 	return &problem.Problem{
@@ -46,7 +49,7 @@ func (d Data) augmentedCopies() *problem.Problem {
 		return nil
 	}
 	p := survey.AugmentedCopies(c.Count, c.First)
-	p.Minor = c.Count < manyCopies
+	p.Minor = !ManyCopies(c.Count, d.Images.Len())
 	return &p
 }
 
