@@ -64,7 +64,7 @@ func smallFolder(t *testing.T) (_ *config.RunSpec, dir string) {
 		writeSmallImage(t, filepath.Join(dir, "train", []string{"a", "b"}[i%2]), i)
 	}
 	spec, err := config.ParseRun("small", []byte(`
-data: {kind: folder, class_names: [a, b], nominal_size: 12, transform: {resize: [8, 8]}}
+data: {kind: folder, class_names: [a, b], nominal_size: 12, transform: {resize: [8, 8]}, skip_checks: [noise]}
 privacy: {epsilon: 1, domain: small}
 direct: {image: [1, 8, 8]}
 finetune: {batch: 12, steps: 1}

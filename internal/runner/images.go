@@ -113,6 +113,7 @@ func checkNewImages(resolved *runplan.Plan, opts RunOptions, source rundata.Sour
 	}
 	training := data.Preflight(resolved.Spec)
 	training.Plan = resolved
+	training.ParallelCopies = data.ParallelCopies(resolved)
 	warnings, err := training.Check()
 	if err != nil {
 		return err

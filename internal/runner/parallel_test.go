@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/runner/rundata"
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/pipeline/privacy"
@@ -108,5 +110,21 @@ func TestAParallelScoreReadsNoTrainingFile(t *testing.T) {
 		if n, err := rundata.CheckDisjoint(c.test, train); n != c.copies || (err != nil) != c.refused {
 			t.Errorf("%s: %d copies, %v", name, n, err)
 		}
+	}
+}
+
+func TestManyCopiesInTheTestImagesStopAParallelScore(t *testing.T) {
+	t.Parallel()
+	spec := directSpec(t, "public: true", "skip_checks: [noise]", "{epsilon: 8}", "{epsilon: 8, domain: tiny}",
+		"held_out: 0.4", "test_images: true", "epsilon: 3", "parallel: true")
+	train, test := barred(t, 300, 1), barred(t, 30, 2)
+	for i := range 10 {
+		copy(test.Image(i), train.Image(i))
+	}
+	o := onPrivate(t, train)
+	must(t, dataset.WriteIdx(o.Data, dataset.Test, test))
+	var problems problem.List
+	if _, err := Run(t.Context(), spec, o, nil); !errors.As(err, &problems) || problems[0].Check != config.CheckCopies {
+		t.Errorf("10 test images are trained on: %v", err)
 	}
 }

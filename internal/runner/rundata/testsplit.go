@@ -30,7 +30,7 @@ func (s Source) CheckScored(p *runplan.Plan, d *Data) (warnings []string, _ erro
 		warnings = append(warnings, fmt.Sprintf("WARNING: units that have training images also have %s: "+
 			"ε holds for them, but the score will be too optimistic", terminal.Count(n, "test image")))
 	}
-	if slices.ContainsFunc(p.Mechanisms, func(m plan.Mechanism) bool { return m.Parallel }) {
+	if isParallel(p) {
 		n, err := CheckDisjoint(d.Scored.Images, d.Train.Images)
 		if err != nil {
 			return warnings, err
@@ -41,6 +41,22 @@ func (s Source) CheckScored(p *runplan.Plan, d *Data) (warnings []string, _ erro
 		}
 	}
 	return warnings, CheckShape(p, "test images", d.Scored.Images)
+}
+
+func isParallel(p *runplan.Plan) bool {
+	return slices.ContainsFunc(p.Mechanisms, func(m plan.Mechanism) bool { return m.Parallel })
+}
+
+// ParallelCopies counts the test images that are also trained on, if the plan spends ε on both sets in parallel.
+func (d *Data) ParallelCopies(p *runplan.Plan) int {
+	if d.Scored == nil || !isParallel(p) {
+		return 0
+	}
+	n, err := CheckDisjoint(d.Scored.Images, d.Train.Images)
+	if err != nil {
+		return 0 // CheckScored refuses these, and nothing overrules it
+	}
+	return n
 }
 
 // CheckDisjoint checks the premise of parallel composition, and counts the test images that have a copy among the

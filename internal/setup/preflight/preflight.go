@@ -25,6 +25,8 @@ type Data struct {
 	Delta  float64
 	// OtherSitesUnits are those that the other sites of a joint run declare.
 	OtherSitesUnits int
+	// ParallelCopies are the test images that are also trained on, where ε is spent on both sets in parallel.
+	ParallelCopies int
 	// Plan is the run's. Without it, the noise is not judged.
 	Plan *runplan.Plan
 
@@ -58,6 +60,7 @@ var checks = []struct {
 	{config.CheckPeople, Data.people},
 	{config.CheckCopies, one(Data.equalCopies)},
 	{config.CheckCopies, one(Data.augmentedCopies)},
+	{config.CheckCopies, one(Data.testCopies)},
 	{config.CheckMasks, one(Data.masks)},
 	{config.CheckMasks, one(Data.misreadRegions)},
 	{config.CheckScouts, one(Data.scouts)},

@@ -23,14 +23,14 @@ func (d Data) strangers() *problem.Problem { return d.Units.Merged() }
 // manyUnitsOfAnImage is the number of units with one image from which a run is refused.
 const manyUnitsOfAnImage = 4
 
-// ManyCopies reports whether the copies among some images refuse a run: at least 10, and 1 in 500. A few stray pairs
+// manyCopies reports whether the copies among some images refuse a run: at least 10, and 1 in 500. A few stray pairs
 // are in most collections, and get a remark.
-func ManyCopies(copies, images int) bool { return copies >= 10 && 500*copies >= images }
+func manyCopies(copies, images int) bool { return copies >= 10 && 500*copies >= images }
 
 // equalCopies finds images that lie in several units: one in k units is protected by k·ε only.
 func (d Data) equalCopies() *problem.Problem {
 	c := d.copies
-	if !ManyCopies(c.Equal.Count, d.Images.Len()) && c.MostUnits < manyUnitsOfAnImage {
+	if !manyCopies(c.Equal.Count, d.Images.Len()) && c.MostUnits < manyUnitsOfAnImage {
 		return nil
 	}
 	return &problem.Problem{
@@ -49,8 +49,20 @@ func (d Data) augmentedCopies() *problem.Problem {
 		return nil
 	}
 	p := survey.AugmentedCopies(c.Count, c.First)
-	p.Minor = !ManyCopies(c.Count, d.Images.Len())
+	p.Minor = !manyCopies(c.Count, d.Images.Len())
 	return &p
+}
+
+// testCopies finds many images that parallel composition would charge once and use twice.
+func (d Data) testCopies() *problem.Problem {
+	if !manyCopies(d.ParallelCopies, d.Images.Len()) {
+		return nil
+	}
+	return &problem.Problem{
+		Cause:    "test images are copies of training images, so that score.parallel spends ε twice on them",
+		Evidence: terminal.Count(d.ParallelCopies, "test image"),
+		Remedy:   "remove the copies, or replace score.test_images by score.held_out",
+	}
 }
 
 // largeDelta finds δ·n ≥ 1 for the true number n of units. A config is checked against the declared number only.
