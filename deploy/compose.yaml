@@ -78,7 +78,8 @@ services:
     profiles: [operator]
     restart: "no"
     healthcheck: {disable: true}
-    environment: {DPLODA_CLUSTER: "c1:7400,c2:7400,c3:7400", DPLODA_IDENTITY: /identity}
+    # 'sites host' and 'join' keep a joint run's withdrawal and login below XDG_STATE_HOME.
+    environment: {DPLODA_CLUSTER: "c1:7400,c2:7400,c3:7400", DPLODA_IDENTITY: /identity, XDG_STATE_HOME: /results/.state}
     volumes: ["./identities/operator:/identity:ro", "./data:/data:ro", "/tmp", "./results:/results"]
 
 volumes:

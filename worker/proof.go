@@ -30,12 +30,12 @@ func (s *session) answer(c *wire.Challenge) {
 func (s *session) prove(c *wire.Challenge) *wire.Proof {
 	proof := &wire.Proof{Nonce: c.Nonce}
 	err := safeguard.Contain(func() error {
-		if s.o.Digests == nil {
+		if s.o.Digest == nil {
 			return errors.New("this worker cannot prove that it holds the images")
 		}
-		digests, err := s.o.Digests(c.Body, c.Inquiry)
-		for i := range min(len(digests), len(proof.MACs)) {
-			proof.MACs[i] = s.keys.Prove(digests[i], c.Nonce)
+		digest, err := s.o.Digest(c.Body, c.Inquiry)
+		if err == nil {
+			proof.MAC = s.keys.Prove(digest, c.Nonce)
 		}
 		return err
 	})

@@ -75,11 +75,11 @@ type Options struct {
 	// called once for every time the worker joins.
 	NewTasks func(job []byte) (map[string]Task, error)
 
-	// Digests reads the images that a coordinator's challenge describes, and returns one or two keyed
-	// digests of them, from which the worker proves that it holds them. Without it, a worker
+	// Digest reads the images that a coordinator's challenge describes, and returns a keyed
+	// digest of them, from which the worker proves that it holds them. Without it, a worker
 	// cannot join a job that requires the proof. An inquiry concerns a future job, and may come
 	// while tasks are prepared or running.
-	Digests func(challenge []byte, inquiry bool) ([][32]byte, error)
+	Digest func(challenge []byte, inquiry bool) ([32]byte, error)
 
 	// Better are further kinds that the worker can compute on, all of which it prefers to Kind,
 	// the best first. The coordinator takes one. Through a server without headers it hears of Kind alone.

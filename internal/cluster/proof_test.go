@@ -22,7 +22,7 @@ func (s *testSite) register() {
 }
 
 // askForJob runs a worker that has a certificate and no images, until it gets a job or is refused.
-func (s *testSite) askForJob(name string, digests func([]byte, bool) ([][32]byte, error)) (job *crew.Job, refusal error) {
+func (s *testSite) askForJob(name string, digest func([]byte, bool) ([32]byte, error)) (job *crew.Job, refusal error) {
 	s.t.Helper()
 	id := s.identity(name)
 	s.eventually(name+" has an answer", func() bool {
@@ -31,7 +31,7 @@ func (s *testSite) askForJob(name string, digests func([]byte, bool) ([][32]byte
 			return false
 		}
 		refusal = worker.Run(s.t.Context(), worker.Options{
-			Connection: worker.Dial(bus.Credentials{URLs: urls, Run: id.Cluster, Identity: id}), Kind: "cpu-f32-2", Digests: digests,
+			Connection: worker.Dial(bus.Credentials{URLs: urls, Run: id.Cluster, Identity: id}), Kind: "cpu-f32-2", Digest: digest,
 			NewTasks: func(body []byte) (map[string]worker.Task, error) {
 				if len(body) == 0 { // the lobby
 					return nil, nil
@@ -53,10 +53,10 @@ func TestAClusterRefusesWorkersWithoutTheImages(t *testing.T) {
 	if job, err := s.askForJob("w1", nil); job != nil || !strings.Contains(err.Error(), "cannot prove") {
 		t.Errorf("a worker that offers no proof: %v", err)
 	}
-	job, err := s.askForJob("w2", func(body []byte, _ bool) ([][32]byte, error) {
+	job, err := s.askForJob("w2", func(body []byte, _ bool) ([32]byte, error) {
 		var c crew.Challenge
 		err := json.Unmarshal(body, &c)
-		return [][32]byte{c.Key, {}}, err
+		return c.Key, err
 	})
 	if job != nil || !strings.Contains(err.Error(), "are not the coordinator's") {
 		t.Errorf("a worker that answers from the challenge alone: %v", err)

@@ -145,9 +145,9 @@ func TestASamplingOnlyWorkerGetsReleasedFilesAlone(t *testing.T) {
 		for ctx.Err() == nil {
 			_ = worker.Run(ctx, worker.Options{
 				Connection: worker.Dial(credentials), Kind: choice.Current().Kind(),
-				Digests: func(challenge []byte, _ bool) ([][32]byte, error) {
+				Digest: func(challenge []byte, _ bool) ([32]byte, error) {
 					_, err := fmt.Fprintf(seen, "a challenge: %s\n", challenge)
-					return nil, err
+					return [32]byte{}, err
 				},
 				NewTasks: func(job []byte) (map[string]worker.Task, error) {
 					_, err := fmt.Fprintf(seen, "job: %s\n", job)

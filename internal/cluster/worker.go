@@ -213,12 +213,12 @@ func attend(ctx context.Context, o WorkerOptions, client *api.Client, servers *s
 		Version: buildinfo.Version, JoinTimeout: joinTime, Logger: o.Log, Sound: choice.Process().Check,
 		Turn: state.loop.Ping, Left: func() { state.connected.Store(false) },
 		RingListen: o.RingListen, RingAdvertise: o.RingAdvertise,
-		Digests: func(challenge []byte, inquiry bool) ([][32]byte, error) {
+		Digest: func(challenge []byte, inquiry bool) ([32]byte, error) {
 			if !inquiry {
 				state.at.Store(int64(admin.PhasePrepare))
 				state.connected.Store(true)
 			}
-			return provider.Digests(challenge, inquiry)
+			return provider.Digest(challenge, inquiry)
 		},
 	})
 }

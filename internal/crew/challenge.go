@@ -30,8 +30,8 @@ func (c Challenge) Spec() (*config.RunSpec, error) {
 }
 
 // ChallengeKey derives a run's Challenge.Key from its Job.DataKey. All leaders use the same one, so
-// a failover reads no image. It differs from DataKey, so Job.Fingerprint, which earlier releases
-// sent to every worker, proves nothing.
+// a failover reads no image. It differs from DataKey, so that Job.Fingerprint, which a worker
+// may know without the images, proves nothing.
 func ChallengeKey(dataKey []byte) [32]byte {
 	mac := hmac.New(sha256.New, dataKey)
 	mac.Write([]byte("dploda challenge key 1"))

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -47,11 +46,11 @@ func TestTheProofCoversTheTestImages(t *testing.T) {
 	must(t, json.Unmarshal(v.challenge, &c))
 	for n, want := range map[int]bool{30: true, 29: false} {
 		must(t, dataset.WriteIdx(r.opts.Data, dataset.Test, first(test, n)))
-		workers, err := new(tasks.Provider).Digests(v.challenge, false)
+		workers, err := new(tasks.Provider).Digest(v.challenge, false)
 		must(t, err)
 		coordinators, err := rundata.ImageCheck{Spec: spec, Folder: r.opts.Data}.Digest(c.Key)
 		must(t, err)
-		if slices.Contains(workers, v.digest) != want || (coordinators == v.digest) != want {
+		if (workers == v.digest) != want || (coordinators == v.digest) != want {
 			t.Errorf("with %d of 30 test images, acceptance should be %v", n, want)
 		}
 	}

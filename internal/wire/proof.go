@@ -11,11 +11,10 @@ type Challenge struct {
 
 // Proof answers a Challenge.
 type Proof struct {
-	Nonce [32]byte
-	// MACs has an entry for the images as they are decoded today, and one for how earlier releases
-	// decoded them. Both are always sent, so the length does not reveal whether they differ.
-	MACs   [2][32]byte
-	Reason string // why the images could not be read; empty if they were
+	Nonce   [32]byte
+	MAC     [32]byte
+	Padding [32]byte // ignored; version 3 of the protocol has room for a second MAC
+	Reason  string   // why the images could not be read; empty if they were
 }
 
 func (*Challenge) kind() kind { return kindChallenge }
@@ -37,16 +36,14 @@ func (m *Challenge) decode(r *reader) {
 
 func (m *Proof) encode(w *writer) {
 	w.fixed(m.Nonce[:])
-	for i := range m.MACs {
-		w.fixed(m.MACs[i][:])
-	}
+	w.fixed(m.MAC[:])
+	w.fixed(m.Padding[:])
 	w.text("reason", m.Reason)
 }
 
 func (m *Proof) decode(r *reader) {
 	r.fixed("nonce", m.Nonce[:])
-	for i := range m.MACs {
-		r.fixed("MAC", m.MACs[i][:])
-	}
+	r.fixed("MAC", m.MAC[:])
+	r.fixed("padding", m.Padding[:])
 	m.Reason = r.text("reason")
 }

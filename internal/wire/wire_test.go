@@ -41,7 +41,7 @@ func examples() []Message {
 		&Result{Term: 1, ID: 5, Failed: true, Body: []byte("x"), Reason: "no memory"},
 		&Assign{Phase: "finetune", Dim: 1000, Ring: []string{"a", "b", "c"}, Segments: 2, Prekey: 4, Previous: neighbour, Next: neighbour, Box: []byte("sealed")},
 		&Challenge{Nonce: [32]byte{17}, BeatEvery: 100, Inquiry: true, Body: []byte("images")},
-		&Proof{Nonce: [32]byte{17}, MACs: [2][32]byte{{18}, {19}}, Reason: "no folder"},
+		&Proof{Nonce: [32]byte{17}, MAC: [32]byte{18}, Padding: [32]byte{19}, Reason: "no folder"},
 	}
 }
 

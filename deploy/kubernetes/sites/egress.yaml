@@ -1,4 +1,5 @@
 # Lets a site's coordinators dial the relay of a joint run, or the proxy before it.
+# They dial only a relay that an administrator has allowed for that run, with 'dploda sites allow'.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -11,8 +11,8 @@ import (
 
 // Admission is the proof of possession that a private job asks of its workers.
 type Admission struct {
-	Challenge []byte   // public: tells worker.Options.Digests what to read
-	Digest    [32]byte // secret: what Digests returns for the right images; it is never sent
+	Challenge []byte   // public: tells worker.Options.Digest what to read
+	Digest    [32]byte // secret: what Digest returns for the right images; it is never sent
 }
 
 func (f *Fleet) newChallenge(body []byte, inquiry bool) *wire.Challenge {

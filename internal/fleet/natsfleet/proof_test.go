@@ -23,7 +23,7 @@ func newGuardedSite(t *testing.T) *site {
 
 func (s *site) runHolder(name string) {
 	o := s.options(worker.InProcess(s.server.Server, s.credentials(name)))
-	o.Digests = func([]byte, bool) ([][32]byte, error) { return [][32]byte{imagesDigest}, nil }
+	o.Digest = func([]byte, bool) ([32]byte, error) { return imagesDigest, nil }
 	s.run(o)
 }
 

@@ -99,7 +99,8 @@ var fields = map[string]map[string]string{
 	},
 	"internal/wire.Proof": {
 		"Nonce [32]byte":   "random",
-		"MACs [2][32]byte": "private: sealed for the coordinator, and valid in one session",
+		"MAC [32]byte":     "private: sealed for the coordinator, and valid in one session",
+		"Padding [32]byte": "zeroes",
 		"Reason string":    freeText,
 	},
 	"internal/wire.Hello": {

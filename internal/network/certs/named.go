@@ -34,7 +34,7 @@ func withServerName(role Role, hosts []string) ([]string, error) {
 }
 
 // AnswerByName makes the server c of a coordinator show a certificate with ServerName to who
-// asks for that name: its own if that holds it. Those of earlier versions do not, and one that
+// asks for that name: its own if that holds it. For a stored certificate without the name, one that
 // the enroller signs stands in.
 func (id *Identity) AnswerByName(c *tls.Config, enroller *Authority) error {
 	leaf, err := x509.ParseCertificate(id.Chain[0])
@@ -42,7 +42,7 @@ func (id *Identity) AnswerByName(c *tls.Config, enroller *Authority) error {
 		return err
 	}
 	if enroller == nil {
-		return errors.New("its certificate is of an earlier version, and it has no enroller")
+		return errors.New("its certificate lacks that name, and it has no enroller")
 	}
 	// Without a node's URI it is worth nothing among dploda's nodes.
 	cert, err := sign(&x509.Certificate{

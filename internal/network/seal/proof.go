@@ -18,5 +18,5 @@ func (s *Session) Prove(secret, nonce [32]byte) [32]byte {
 // Verify reports whether p answers the nonce in this session with knowledge of the secret.
 func (s *Session) Verify(secret, nonce [32]byte, p *wire.Proof) bool {
 	want := s.Prove(secret, nonce)
-	return hmac.Equal(p.MACs[0][:], want[:]) || hmac.Equal(p.MACs[1][:], want[:])
+	return hmac.Equal(p.MAC[:], want[:])
 }

@@ -25,8 +25,8 @@ func TestAProofIsBoundToWorkerSessionAndNonce(t *testing.T) {
 	}
 	secret, nonce, other := [32]byte{1}, [32]byte{2}, [32]byte{3}
 	s := session("c", "w1", "s1", keys[0], keys[1])
-	if mac := s.Prove(secret, nonce); !s.Verify(secret, nonce, &wire.Proof{MACs: [2][32]byte{mac}}) || !s.Verify(secret, nonce, &wire.Proof{MACs: [2][32]byte{1: mac}}) {
-		t.Error("the right proof is refused")
+	if mac := s.Prove(secret, nonce); !s.Verify(secret, nonce, &wire.Proof{MAC: mac}) || s.Verify(secret, nonce, &wire.Proof{Padding: mac}) {
+		t.Error("the right proof is refused, or a second guess is accepted")
 	}
 	for what, mac := range map[string][32]byte{
 		"secret":            s.Prove(other, nonce),
@@ -37,7 +37,7 @@ func TestAProofIsBoundToWorkerSessionAndNonce(t *testing.T) {
 		"worker's key":      session("c", "w1", "s1", keys[2], keys[1]).Prove(secret, nonce),
 		"coordinator's key": session("c", "w1", "s1", keys[0], keys[2]).Prove(secret, nonce),
 	} {
-		if s.Verify(secret, nonce, &wire.Proof{Nonce: nonce, MACs: [2][32]byte{mac}}) {
+		if s.Verify(secret, nonce, &wire.Proof{Nonce: nonce, MAC: mac}) {
 			t.Errorf("a proof for another %s is accepted", what)
 		}
 	}

@@ -14,23 +14,23 @@ import (
 // heldImages are the images that a worker has read for one run.
 type heldImages struct {
 	rundata.Data
-	key     [32]byte   // the run's crew.ChallengeKey
-	digests [][32]byte // under key; nil until a challenge asks for them
-	matched bool       // they have the job's fingerprint
+	key     [32]byte // the run's crew.ChallengeKey
+	digest  [32]byte // under key; zero until a challenge asks for it
+	matched bool     // they have the job's fingerprint
 }
 
-// Digests answers a challenge, for worker.Options.Digests. It keeps the images of an admission for the job that
+// Digest answers a challenge, for worker.Options.Digest. It keeps the images of an admission for the job that
 // follows.
-func (w *Provider) Digests(challenge []byte, inquiry bool) ([][32]byte, error) {
+func (w *Provider) Digest(challenge []byte, inquiry bool) ([32]byte, error) {
 	var c crew.Challenge
 	if err := json.Unmarshal(challenge, &c); err != nil {
-		return nil, fmt.Errorf("the challenge is damaged: %w", err)
+		return [32]byte{}, fmt.Errorf("the challenge is damaged: %w", err)
 	}
 	if inquiry {
 		w.inquiring.Lock()
 		defer w.inquiring.Unlock()
 		held, err := w.readChallenged(c)
-		return held.digests, err
+		return held.digest, err
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -39,10 +39,10 @@ func (w *Provider) Digests(challenge []byte, inquiry bool) ([][32]byte, error) {
 	case w.held.key != c.Key || !w.held.matched: // images that were refused may have been corrected since
 		w.tasks, w.held = nil, heldImages{} // before the next ones take their memory
 		w.held, err = w.readChallenged(c)
-	case w.held.digests == nil:
-		w.held.digests = [][32]byte{w.held.Answer(c.Key)}
+	case w.held.digest == [32]byte{}:
+		w.held.digest = w.held.Answer(c.Key)
 	}
-	return w.held.digests, err
+	return w.held.digest, err
 }
 
 // readChallenged reads the images of a challenge.
@@ -63,7 +63,7 @@ func (w *Provider) readChallenged(c crew.Challenge) (heldImages, error) {
 	if err != nil {
 		return heldImages{}, err
 	}
-	held.digests = [][32]byte{held.Answer(c.Key)}
+	held.digest = held.Answer(c.Key)
 	return held, nil
 }
 
