@@ -14,6 +14,9 @@ import (
 // sampledArrays are its npz files with images, the most complete first. labels.npz has none.
 var sampledArrays = []string{"samples.npz", "samples-rgb.npz", "gen.npz"}
 
+// sampledCopies are its folders with the same images as images/, at 16 bits.
+var sampledCopies = []string{"dicom", "png16"}
+
 const sampledLabels = "images/metadata.csv"
 
 func isSampled(exists func(name string) bool) bool {
@@ -27,6 +30,11 @@ func (k *Known) inSamples(dir string) string {
 	switch forFiles := k.Table != (layout.Table{}) || k.Paths != "" || k.Annotations.Places != nil; {
 	case !isSampled(exists) || k.Split.Train != "" || slices.ContainsFunc(sampledArrays, exists) && !forFiles:
 	case exists("images"):
+		for _, copies := range sampledCopies {
+			if exists(copies) {
+				k.Ignore = append(slices.Clip(k.Ignore), copies)
+			}
+		}
 		if k.Split.Train = "images"; k.Table.Label != "" && exists(sampledLabels) {
 			k.Table.File = cmp.Or(k.Table.File, sampledLabels)
 		}

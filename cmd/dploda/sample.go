@@ -128,7 +128,7 @@ or formats. Meanwhile DIR/preview.png shows the first ones.
 	flags.IntVar(&opts.Threads, "threads", 0, "threads (default all cores); they do not change the images")
 	flags.StringSliceVar(&opts.Formats, "format", []string{sampling.FormatNPZ, sampling.FormatFolder, sampling.FormatGrid},
 		"what to write: npz (samples.npz: arr_0 uint8 [n, height, width, channels], arr_1 int64 labels), folder (images/CLASS/*.png, beside masks/ or boxes.csv if the run has them), grid (samples.png), parquet (samples.parquet, for the Hugging Face Hub); "+
-			"with 16 bits, and the original values where the run's window is a range, png16 (png16/CLASS/*.png) and dicom (dicom/CLASS/*.dcm, marked as synthetic); "+
+			"with 16 bits, and the original values where the run's window is a range, png16 (png16/CLASS/*.png) and dicom (dicom/CLASS/*.dcm, marked as synthetic), each with folder; "+
 			"for masks and boxes coco (coco.json) and yolo (labels/ and data.yaml), each with folder; "+
 			"for other programs' evaluators rgb (samples-rgb.npz: as npz, grey images in three channels) and dpimagebench (gen.npz)")
 	flags.StringVar(&shard, "shard", "", "I/N: draw shard I of N, counted from 0 or from 1, into a folder that all share; the last to end writes the data set")

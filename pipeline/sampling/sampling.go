@@ -28,7 +28,8 @@ const (
 	FormatNPZ    = "npz"    // samples.npz
 	FormatFolder = "folder" // images/CLASS/000000.png
 	FormatGrid   = "grid"   // samples.png, the first images of each class
-	// Those of 16 bits a value, which are made of the pixels before these are rounded.
+	// Those of 16 bits a value, which are made of the pixels before these are rounded. They bring
+	// FormatFolder with them, which has the tables of labels and the masks.
 	FormatPNG16 = "png16" // png16/CLASS/000000.png
 	FormatDICOM = "dicom" // dicom/CLASS/000000.dcm
 	// Those that other programs' evaluators read.
@@ -261,11 +262,15 @@ func (m *sharedModel) plan(opts SampleOptions, dev device.Device) (*results.Samp
 	if err := m.planWhere(s, opts); err != nil {
 		return nil, err
 	}
-	if s.Formats = opts.Formats; slices.Contains(s.Formats, FormatCOCO) || slices.Contains(s.Formats, FormatYOLO) {
+	if s.Formats = opts.Formats; slices.ContainsFunc(s.Formats, bringsFolder) {
 		s.Formats = append([]string{FormatFolder}, s.Formats...)
 	}
 	s.Formats = slices.Compact(slices.Sorted(slices.Values(s.Formats)))
 	return s, cmp.Or(opts.checkFormats(s.Regions), opts.Shard.check(opts.Finish), m.planUnrounded(s))
+}
+
+func bringsFolder(format string) bool {
+	return format == FormatCOCO || format == FormatYOLO || needsUnrounded(format)
 }
 
 // settings are the run's with the options' changes.
