@@ -90,10 +90,6 @@ func TestUpgradeWhileAJobRuns(t *testing.T) {
 	s.ready(3, 2)
 	s.lead(second)
 	s.steps(j, 5)
-	another := api.SubmitRequest{Job: jobs.ID{1}, Kind: jobs.Pretrain, Config: string(read(t, "testdata/pretrain-tiny.yaml"))}
-	if _, err := s.client.Submit(t.Context(), another); err == nil || !strings.Contains(err.Error(), "still runs dploda") {
-		t.Errorf("a new job during the upgrade: %v", err)
-	}
 	s.killCharging(second)
 	if leads, _ := s.leader(); s.programs[leads] != released {
 		t.Fatalf("%s leads, which was to be killed", leads)
@@ -157,4 +153,28 @@ func TestTwoReleasesShareAJob(t *testing.T) {
 		s.ready(1, 1)
 		s.complete(s.submit("testdata/tiny.yaml"))
 	}
+}
+
+// A new job waits for the last coordinator's upgrade, and then bars the way back.
+func TestTheFirstNewJobEndsAnUpgrade(t *testing.T) {
+	released := previousRelease(t)
+	s := planSite(t, 2, 0, false)
+	s.programs["c1"] = released
+	s.programs["c2"] = released
+	s.begin()
+	s.ready(2, 0)
+	s.upgrade("c2")
+	s.ready(2, 0)
+	s.lead("c2")
+	job := api.SubmitRequest{Job: jobs.ID{1}, Kind: jobs.Pretrain, Config: string(read(t, "testdata/pretrain-tiny.yaml"))}
+	if _, err := s.patient.Submit(t.Context(), job); err == nil || !strings.Contains(err.Error(), "c1 still runs dploda") {
+		t.Fatalf("a new job during the upgrade: %v", err)
+	}
+	s.upgrade("c1")
+	s.ready(2, 0)
+	if _, err := s.patient.Submit(t.Context(), job); err != nil {
+		t.Fatal(err)
+	}
+	s.kill("c1", "c2")
+	startProgram(t, released, s.args["c1"]...).endsWith(1, "holds version . of the cluster's log")
 }
