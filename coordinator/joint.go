@@ -23,10 +23,17 @@ func (c *Coordinator) connect() (err error) {
 }
 
 // round binds a position's masks to the agreement and to all that the site has learnt so far.
-// Sites that were told different totals thus add up to nothing.
+// Sites that were told different totals thus add up to nothing. The state of a parallel phase is left out: it names
+// the site's own classifier, whose bits depend on its device, and no total changes what the phase computes next.
 func round(run ledger.RunView, at sites.Position, state ledger.Hash) sites.Round {
 	b := append([]byte("dploda round 1\n"), run.Admit.Roster.Agreement[:]...)
+	if int(at.Phase) < len(run.Phases) && run.Phases[at.Phase].Mechanism.Parallel {
+		state = ledger.Hash{}
+	}
 	for _, p := range run.Phases[:at.Phase] {
+		if p.Mechanism.Parallel {
+			p.State = ledger.Hash{}
+		}
 		b = append(binary.BigEndian.AppendUint64(b, uint64(p.Commits)), p.State[:]...)
 	}
 	return sites.Round{Position: at, Without: sites.Set(run.Without), State: sha256.Sum256(append(b, state[:]...))}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,20 +11,18 @@ import (
 	"github.com/dploda/dploda/internal/watch"
 )
 
-// configHint matches a command that a message advises for the run's config. The packages that write such messages do
-// not know the config's path, and their messages also reach logs and other machines, which should not learn it.
-var configHint = regexp.MustCompile(`(dploda (?:init|run|plan|submit|accuracy|nearest|sites [a-z]+) )CONFIG(?:\.yaml)?`)
-
-// nameConfig puts the path of the command's config into the hints of a message, if it is known.
+// nameConfig fills the path of the command's config, if it is known, into the placeholder CONFIG of a message's hints.
+// The packages that write such hints do not know the path, and their messages also reach logs and other machines.
 func nameConfig(cmd *cobra.Command, message string) string {
-	if cmd == nil || !configHint.MatchString(message) {
+	if cmd == nil || !strings.Contains(message, " CONFIG") {
 		return message
 	}
 	path := configOf(cmd)
 	if path == "" {
 		return message
 	}
-	return configHint.ReplaceAllString(message, "${1}"+strings.ReplaceAll(terminal.Quote(path), "$", "$$"))
+	path = " " + terminal.Quote(path)
+	return strings.NewReplacer(" CONFIG.yaml", path, " CONFIG ", path+" ", " CONFIG'", path+"'").Replace(message)
 }
 
 // configOf returns the config that the command was given, or else the one whose default folder it was given, or "".

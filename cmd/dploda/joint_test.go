@@ -3,15 +3,20 @@ package main
 import (
 	"bytes"
 	"encoding/hex"
+	"encoding/json"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/dploda/dploda/internal/section"
+	"github.com/dploda/dploda/pipeline/results"
 )
 
 // A hospital is one site of a joint run, with a folder of its own.
@@ -192,27 +197,33 @@ func TestTwoMachinesAndAClusterTrainOneModel(t *testing.T) {
 	}
 }
 
-// Alone, 300 units would get a score, for nearly a tenth of them.
-func TestOnlyALargeSiteHoldsOutUnitsForItsScore(t *testing.T) {
+// Alone, neither site would get a score. Their classifiers differ, as on unlike devices.
+func TestSitesHaveOneScore(t *testing.T) {
 	t.Parallel()
-	all, code := proposeJointRun(t, func(h hospital) []string {
-		if h.name == "north" {
-			return twoClasses(h)
-		}
-		writeTintedClasses(t, h.path("cells"), 300)
-		return []string{"--base", "testdata/base", "--nominal-size", "600"}
-	}, "north", "east")
+	all, code := proposeJointRun(t, twoClasses, "north", "south", "east")
+	own := all[1].config()
+	own.Evaluate.LearningRate *= 2
+	all[1].write(own.Resolved(), "run.yaml")
 	var running []*process
 	for _, h := range all {
-		start(t, h.with("sites", "approve", h.path("run.yaml"), code)...).endsWith(0, "now registered")
+		start(t, h.with("sites", "approve", h.path("run.yaml"), code)...).endsWith(0, "one over all sites.*holds out 5 %")
 		running = append(running, start(t, h.runs()...))
 	}
+	var scores []*section.Score
 	for i, h := range all {
-		running[i].endsWith(0, "privacy spent")
-		heldOut := regexp.MustCompile(`held_out: \S+`).Find(read(t, h.path("run.yaml")))
-		scored := bytes.Contains(read(t, h.path("run", "share", "report.json")), []byte(`"score"`))
-		if want := map[string]string{"east": "held_out: 0.05"}[h.name]; string(heldOut) != want || scored != (want != "") {
-			t.Errorf("%s has %q, and a score: %v", h.name, heldOut, scored)
+		running[i].endsWith(0, "by a noisy count at 3 sites")
+		start(t, "ledger", "verify", h.path("run", "share", "privacy.json")).endsWith(0, "in parallel with the others; each site draws")
+		var report results.Report
+		if err := json.Unmarshal(read(t, h.path("run", "share", "report.json")), &report); err != nil {
+			t.Fatal(err)
 		}
+		scores = append(scores, report.Score)
+	}
+	classifier := func(h hospital) []byte { return read(t, h.path("run", "share", section.ClassifierFile)) }
+	if bytes.Equal(classifier(all[0]), classifier(all[1])) {
+		t.Error("the test needs unlike classifiers")
+	}
+	if !reflect.DeepEqual(scores[0], scores[1]) || !reflect.DeepEqual(scores[0], scores[2]) {
+		t.Errorf("the scores differ: %+v, %+v, %+v", scores[0], scores[1], scores[2])
 	}
 }

@@ -46,6 +46,7 @@ type proposing struct {
 	output
 	site, token, state string
 	mappings           []string
+	ownScore           bool
 	relay, login       string // as this site reaches it
 
 	invitation lobby.Invitation
@@ -69,6 +70,8 @@ func (p *proposing) register(cmd *cobra.Command) {
 		"into a file beside the config, as run.private.txt")
 	flags.StringArrayVar(&p.mappings, "map", nil, "what the joint run calls a class, a category, a label or a value of "+
 		"this site, as `[COLUMN:]OWN=JOINT`; OWN=OWN keeps it apart from similar names; may be repeated (sites.names)")
+	flags.BoolVar(&p.ownScore, "own-score", false, "take part in no score over all sites; each site that is large enough "+
+		"then has its own, and none waits for another after training")
 }
 
 // begin checks the flags, and reads an invitation if there is one.
@@ -133,6 +136,7 @@ func (p *proposing) survey(cmd *cobra.Command, folder string, run [16]byte) (err
 	own := lobby.Describe(p.own)
 	own.Name = p.site
 	own.Key = key.String()
+	own.OwnScore = p.ownScore
 	own.Colour = p.draft.Image[0] == 3
 	if p.party, err = lobby.NewParty(own, p.mappings); err != nil {
 		return terminal.Usage(fmt.Errorf("--map: %w", err))
@@ -199,6 +203,9 @@ func (p *proposing) compose(cmd *cobra.Command, settings *config.RunSpec, m *lob
 	joint := *p.own
 	joint.TakeSettings(settings)
 	joint.Sites = m.Sites
+	if m.Score != nil && !joint.ScoresTestImages() {
+		joint.Score = m.Score
+	}
 	if m.Colour() && !p.party.Proposal.Colour {
 		joint.Data.Transform.Channels = dataset.RGB
 	}

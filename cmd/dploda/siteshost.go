@@ -118,6 +118,9 @@ func (f *hostFlags) negotiate(cmd *cobra.Command, h *lobby.Host, overrides confi
 			return nil, err
 		}
 		offer := &lobby.Offer{Proposals: proposals, Settings: offered(settings), Code: c.agreement.Code}
+		if c.section.JointScore {
+			offer.Score = settings.Score
+		}
 		if accepted, err := h.Offer(cmd.Context(), offer); accepted || err != nil {
 			return c, err
 		}
@@ -132,7 +135,10 @@ func (f *hostFlags) settle(
 	if err != nil {
 		return nil, nil, err
 	}
-	settings, notes, err := f.draft.Settle(cmd.Context(), m.Sites, m.Colour())
+	if err := f.shareScore(m, overrides); err != nil {
+		return nil, nil, err
+	}
+	settings, notes, err := f.draft.Settle(cmd.Context(), m.Sites, m.Colour(), m.Score)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -148,6 +154,19 @@ func (f *hostFlags) settle(
 	}
 	c.notes = append(notes, c.notes...)
 	return settings, c, nil
+}
+
+// shareScore gives the run one score over all sites, if they have enough units and each will train a classifier.
+func (f *hostFlags) shareScore(m *lobby.Merged, overrides config.Lookup) error {
+	classifiers, set := overrides(config.Variable("evaluate.classifiers"))
+	if !m.MayShareScore() || set && strings.Trim(classifiers, "[] ") == "" {
+		return nil
+	}
+	score, err := f.draft.JointScore(*m.Sites, m.Size())
+	if err != nil {
+		return err
+	}
+	return m.ShareScore(score)
 }
 
 // invite makes the invitation, and prints it.

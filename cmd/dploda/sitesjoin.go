@@ -187,6 +187,9 @@ func (f *joinFlags) take(cmd *cobra.Command, t lobby.Terms, o *lobby.Offer) (*co
 	if err != nil {
 		return nil, err
 	}
+	if err := m.ShareScore(o.Score); err != nil {
+		return nil, err
+	}
 	s := new(config.RunSpec)
 	if s.TakeSettings(o.Settings); f.ownBase {
 		s.Base = f.own.Base

@@ -61,8 +61,6 @@ func (m Mechanism) validateSites() error {
 		return fmt.Errorf("field Sites is %d, it must be 0 or lie in [2, %d]", m.Sites, maxSites)
 	case m.Trusted < 1 || m.Trusted > m.Sites:
 		return fmt.Errorf("field Trusted is %d, it must lie in [1, Sites]", m.Trusted)
-	case m.Parallel:
-		return fmt.Errorf("a phase that is composed in parallel belongs to one site")
 	}
 	return nil
 }
@@ -95,9 +93,10 @@ func (m Mechanism) Without(sites int) Mechanism {
 func (m Mechanism) FitsWithout(sites int) bool { return 7*m.Without(sites).totalSigma() <= maxWord }
 
 // Rescale multiplies a total that was released without so many sites by σ_total/σ'_total, in place. Its noise is then
-// that of Total, which the learners count on: they see a run with fewer units than its nominal size.
+// that of Total, which the learners count on: they see a run with fewer units than its nominal size. The totals of a
+// parallel phase are counts, and stay as they are.
 func (m Mechanism) Rescale(total []int32, sites int) {
-	if sites == 0 {
+	if sites == 0 || m.Parallel {
 		return
 	}
 	planned := m.totalSigma()

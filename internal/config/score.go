@@ -38,10 +38,13 @@ func (r *RunSpec) Nominal() int {
 	return int(math.Round(n))
 }
 
-// NominalHeldOut is the declared number of the units that are held out.
+// NominalHeldOut is the declared number of the units that are held out, at all sites if they share the score.
 func (r *RunSpec) NominalHeldOut() int {
 	if r.Score == nil || r.Score.TestImages {
 		return 0
+	}
+	if h := r.Score.HeldOut; r.SharesScore() {
+		return int(math.Round(float64(r.Sites.Units()) * h / (1 - h)))
 	}
 	return int(math.Round(float64(r.Data.NominalSize) * r.Score.HeldOut))
 }

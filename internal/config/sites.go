@@ -20,6 +20,8 @@ type Sites struct {
 	Trusted int `yaml:"trusted"`
 	// Roster lists all sites. Each has the keys name, key (its public one) and units (the declared number that it trains on).
 	Roster []Site `yaml:"roster"`
+	// JointScore makes the score one count over the held-out units of all sites. Each then needs the section score.
+	JointScore bool `yaml:"joint_score,omitempty"`
 	// Classes lists the classes of all sites together.
 	Classes []string `yaml:"classes"`
 	// Label is the name of the classes' column in the synthetic images' table, in a run with several labels.
@@ -54,6 +56,9 @@ const MaxSites = 64
 func (s *Sites) Index() int {
 	return slices.IndexFunc(s.Roster, func(site Site) bool { return site.Name == s.Self })
 }
+
+// SharesScore reports whether the run has one score over the units of several sites.
+func (r *RunSpec) SharesScore() bool { return r.Sites != nil && r.Sites.JointScore }
 
 // Hosts reports whether this site has proposed the run, and so chosen its budget.
 func (s *Sites) Hosts() bool { return s.Index() == 0 }
@@ -173,6 +178,8 @@ func (r *RunSpec) checkSites(c *checker) {
 	c.require("teacher", r.Teacher == nil, alone)
 	c.require("distill", r.Distill == nil, alone)
 	c.require("data_share", !r.Partial(), alone)
-	c.require("score.parallel", r.Score == nil || r.Score.Parallel, "must be true in a joint run: each site has a score of its own, and all have the same noise")
+	c.require("score.parallel", r.Score == nil || r.Score.Parallel, "must be true in a joint run, so that it takes nothing from the other phases")
+	c.require("sites.joint_score", !s.JointScore || r.Score != nil, "needs the section score and one of "+
+		"evaluate.classifiers, since the other sites count on this one's part: bring them back, or propose with --own-score")
 	r.checkNames(c)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/task"
 )
 
-// share makes every phase of a joint run a joint one, but for those on a site's held-out units.
+// share makes every phase of a joint run a joint one, but for a score that is each site's own.
 func (r *Plan) share() (err error) {
 	if r.Spec.Sites == nil {
 		return nil
@@ -21,7 +21,7 @@ func (r *Plan) share() (err error) {
 			return fmt.Errorf("phase %s must be composed in parallel in a joint run, and cannot on these test images: score on held-out units instead", m.Phase)
 		case m.Dim > sites.MaxDim:
 			return fmt.Errorf("phase %s has %d coordinates, and sites add up at most %d: train adapters, or smaller ones", m.Phase, m.Dim, sites.MaxDim)
-		case !m.Parallel && !m.Joint():
+		case (!m.Parallel || r.Spec.SharesScore()) && !m.Joint():
 			if r.Mechanisms[i], err = r.Shared(m); err != nil {
 				return err
 			}
@@ -50,6 +50,11 @@ func (r *Plan) Roster(base string) (*ledger.Roster, error) {
 			return nil, err
 		}
 		fmt.Fprintf(h, "phase %x %x\n", m.Digest(), sha256.Sum256(state))
+	}
+	for _, m := range r.Mechanisms {
+		if m.Parallel && m.Joint() {
+			fmt.Fprintf(h, "score %x\n", m.Digest())
+		}
 	}
 	roster := &ledger.Roster{Self: s.Index(), Agreement: ledger.Hash(h.Sum(nil))}
 	for _, site := range s.Roster {

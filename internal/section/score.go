@@ -20,6 +20,8 @@ type Score struct {
 	Error    float64  `json:"error,omitempty"`
 	// WithSampling says that all errors here also include that of a small test set, as with score.parallel.
 	WithSampling bool `json:"errors_include_sampling,omitempty"`
+	// Sites is the number of sites whose units were counted together, in a joint run with one score.
+	Sites int `json:"sites,omitempty"`
 	// Chance is one over the number of classes. A constant answer beats it unless they are equally large.
 	Chance float64 `json:"chance,omitempty"`
 	// ByClass is absent where the score released only totals.
@@ -89,7 +91,16 @@ func (s *Score) Sentence() string {
 	if c.Measured < len(c.Classes) {
 		over = fmt.Sprintf(", over only %d of %d classes", c.Measured, len(c.Classes))
 	}
-	return fmt.Sprintf("balanced accuracy %s by a noisy count%s; a constant answer gives %.3g %%", withError(*c.BalancedAccuracy, c.Error), over, 100/float64(c.Measured))
+	return fmt.Sprintf("balanced accuracy %s %s%s; a constant answer gives %.3g %%",
+		withError(*c.BalancedAccuracy, c.Error), s.source(), over, 100/float64(c.Measured))
+}
+
+// source says how the score was measured.
+func (s *Score) source() string {
+	if s.Sites > 1 {
+		return fmt.Sprintf("by a noisy count at %d sites", s.Sites)
+	}
+	return "by a noisy count"
 }
 
 // AccuracySentence is the plain accuracy beside that of the best constant answer.
@@ -97,7 +108,7 @@ func (s *Score) AccuracySentence() string {
 	if s.Accuracy == nil {
 		return "too few held-out units for the noise of their count"
 	}
-	text := "accuracy " + withError(*s.Accuracy, s.Error) + " by a noisy count"
+	text := "accuracy " + withError(*s.Accuracy, s.Error) + " " + s.source()
 	if c := s.ByClass; c != nil && c.MajorityAccuracy != nil {
 		return text + "; " + majoritySentence(c.Majority, *c.MajorityAccuracy)
 	}

@@ -51,9 +51,9 @@ func describeSitesWithout(roster *ledger.Roster, mechanisms []plan.Mechanism, b 
 	s := &Sites{Names: roster.Sites, Self: roster.Sites[roster.Self], Trusted: h, Code: Code(roster.Agreement)}
 	cases := domain.GrantedCases(mechanisms)
 	joint, scores := cases[0], cases[1:]
-	// changed is the joint phases with a part of their noise, for a unit that has some tosses of the coin.
-	changed := func(noise float64, twoCoins bool) []account.Event {
-		events := slices.Clone(joint)
+	// changed is joint phases with a part of their noise, for a unit that has some tosses of the coin.
+	changed := func(phases []account.Event, noise float64, twoCoins bool) []account.Event {
+		events := slices.Clone(phases)
 		for i, e := range events {
 			if events[i].NoiseMultiplier *= noise; twoCoins {
 				events[i].SampleRate = min(1, math.Nextafter(e.SampleRate*(2-e.SampleRate), 2))
@@ -61,17 +61,29 @@ func describeSitesWithout(roster *ledger.Roster, mechanisms []plan.Mechanism, b 
 		}
 		return events
 	}
-	// The other site's score is unknown here, but is a Gaussian mechanism within the run's budget.
-	z, err := account.Calibrate(b.Epsilon(), b.Delta(), 1, 1, nil, account.AddRemove)
-	if err != nil {
-		return nil, err
-	}
-	score := account.Event{SampleRate: 1, NoiseMultiplier: z * (1 - 1e-3), Steps: 1} // the search ends above the least
+	sharesScore := slices.ContainsFunc(mechanisms, func(m plan.Mechanism) bool { return m.Parallel && m.Joint() })
 	withShares := func(variance float64) domain.Cases {
-		return append(domain.Cases{changed(math.Sqrt(variance), false)}, scores...)
+		if sharesScore {
+			return domain.Cases{changed(joint, math.Sqrt(variance), false), changed(scores[0], math.Sqrt(variance), false)}
+		}
+		return append(domain.Cases{changed(joint, math.Sqrt(variance), false)}, scores...)
 	}
+	// A person at two sites is trained on at both, at one, or at neither.
+	atTwo := domain.Cases{changed(joint, 0.5, true)}
+	if sharesScore {
+		atTwo = append(atTwo, slices.Concat(joint, scores[0]), changed(scores[0], 0.5, true))
+	} else {
+		// The other site's score is unknown here, but is a Gaussian mechanism within the run's budget.
+		z, err := account.Calibrate(b.Epsilon(), b.Delta(), 1, 1, nil, account.AddRemove)
+		if err != nil {
+			return nil, err
+		}
+		score := account.Event{SampleRate: 1, NoiseMultiplier: z * (1 - 1e-3), Steps: 1} // the search ends above the least
+		atTwo = append(atTwo, append(slices.Clone(joint), score), []account.Event{score, score})
+	}
+	var err error
 	for to, cases := range map[*float64]domain.Cases{
-		&s.EpsilonAtTwo:    {changed(0.5, true), append(slices.Clone(joint), score), {score, score}},
+		&s.EpsilonAtTwo:    atTwo,
 		&s.EpsilonOneFewer: withShares(fewestShares(h, leftOut)),
 		&s.EpsilonOwnShare: withShares(1 / float64(h)),
 	} {

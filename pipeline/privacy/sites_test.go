@@ -81,6 +81,32 @@ func TestEpsilonAmongSitesHasItsClosedForm(t *testing.T) {
 	}
 }
 
+// The score has the least noise here, so its case is the worst in each figure.
+func TestEpsilonAmongSitesCountsAJointScore(t *testing.T) {
+	t.Parallel()
+	var phases []plan.Mechanism
+	for i, z := range []float64{50, 3} {
+		m, err := plan.New(plan.Spec{Phase: "p", SampleRate: 1, Nominal: 1000, NoiseMultiplier: z, ClipNorm: 1, Dim: 7, Steps: 1})
+		if m.Parallel = i == 1; err == nil {
+			m, err = m.Shared(4, 4)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		phases = append(phases, m)
+	}
+	b, _ := Budget(2, 1e-5, false)
+	s, err := DescribeSites(&ledger.Roster{Sites: []string{"a", "b", "c", "d"}}, phases, b)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for mu, got := range map[float64]float64{2.0 / 3: s.EpsilonAtTwo, math.Sqrt(4.0/3) / 3: s.EpsilonOneFewer} {
+		if want := gaussianEpsilon(mu); got < 0.999*want || got > 1.005*want {
+			t.Errorf("ε is %v, want %v", got, want)
+		}
+	}
+}
+
 // Two units that are sampled independently are at least as revealing as one with twice the sensitivity.
 func TestEpsilonAtTwoSitesCountsBothSamples(t *testing.T) {
 	t.Parallel()

@@ -75,5 +75,19 @@ func (b budget) sigma(r *phase.Run) float64 {
 		return math.Inf(1)
 	}
 	_, norm := layout(r)
+	if r.Spec.SharesScore() {
+		z *= r.ExcessNoise()
+	}
 	return z * norm / math.Sqrt(float64(b.steps))
+}
+
+// remainingNoise is the noise in the totals of the sites that remain, over that in the totals of all:
+// √(K′/h′) / √(K/h), with K′ = K − g and h′ = max(1, h − g) once g sites are left out.
+func remainingNoise(r *phase.Run) float64 {
+	if !r.Spec.SharesScore() {
+		return 1
+	}
+	s := r.Spec.Sites
+	gone := len(s.Without)
+	return math.Sqrt(float64(len(s.Roster)-gone)/float64(max(1, s.Trusted-gone))) / r.ExcessNoise()
 }

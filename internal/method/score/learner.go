@@ -126,5 +126,5 @@ func (l *learner) released() (counts, extension []float64, sigma float64) {
 		}
 	}
 	n := len(mean) - extensionDim(l.run)
-	return mean[:n], mean[n:], phase.Sigma(l.mechanism) / math.Sqrt(steps)
+	return mean[:n], mean[n:], remainingNoise(l.run) * phase.Sigma(l.mechanism) / math.Sqrt(steps)
 }

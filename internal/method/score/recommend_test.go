@@ -47,6 +47,18 @@ func TestASiteHoldsOutAtMostATwentieth(t *testing.T) {
 	}
 }
 
+func TestAJointScoreHasTheNoiseOfTheSitesThatRemain(t *testing.T) {
+	r := runOf(900, 2, 0, 8)
+	alone := inParallel(r).sigma(r)
+	r.Spec.Sites = &config.Sites{Roster: make([]config.Site, 4), Trusted: 1, JointScore: true}
+	for gone, want := range []float64{2, math.Sqrt(3), math.Sqrt2, 1} {
+		r.Spec.Sites.Without = make([]string, gone)
+		if got := remainingNoise(r) * inParallel(r).sigma(r) / alone; math.Abs(got-want) > 1e-9 {
+			t.Errorf("without %d of 4 sites that each add the whole noise, it is %v times that, want %v", gone, got, want)
+		}
+	}
+}
+
 // The smallest score that init writes must tell a classifier that is right three times in four from a coin. It does
 // so about half of the time, by design. The test is seeded; of other seeds, fewer than 1e-6 would fail it.
 func TestTheFewestUnitsTellAClassifierFromACoin(t *testing.T) {

@@ -66,8 +66,12 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 		return nil, fmt.Errorf("calibrate the noise to score.epsilon %g: %w", b.epsilon, err)
 	}
 	// The number of test images is not declared. That of the training images bounds it.
+	nominal := cmp.Or(r.Spec.NominalHeldOut(), r.Spec.Data.NominalSize)
+	if r.Spec.SharesScore() { // all sites need one grid, whatever each holds out
+		nominal = r.Spec.Nominal()
+	}
 	m, err := plan.New(plan.Spec{
-		Phase: domain.PhaseScore, SampleRate: 1, Nominal: cmp.Or(r.Spec.NominalHeldOut(), r.Spec.Data.NominalSize), NoiseMultiplier: z,
+		Phase: domain.PhaseScore, SampleRate: 1, Nominal: nominal, NoiseMultiplier: z,
 		ClipNorm: norm, Dim: classDim + extensionDim(r), Steps: b.steps, Reserve: phase.SmallReserve,
 	})
 	if err != nil {
@@ -82,6 +86,9 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 		}
 	} else {
 		p.HoldOut, p.Releases = c.HeldOut, "a coin for each unit, from its own images alone, held it out of training for the score or not"
+	}
+	if r.Spec.SharesScore() {
+		p.Releases += ". The score's counts were added to those of the other sites, and only their total was released"
 	}
 	return p, nil
 }
@@ -102,6 +109,9 @@ func (p *score) Forecast() (f phase.Forecast) {
 		f.Summary = "score: in parallel, on units of its own; it has nearly all of each ε below in the place of score.epsilon, and takes none from the other phases"
 	} else if p.run.Spec.Score.Parallel {
 		f.Notes = []string{"despite score.parallel the score is composed in sequence, at score.epsilon, because " + obstacle(p.run)}
+	}
+	if p.run.Spec.SharesScore() {
+		f.Notes = append(f.Notes, "the score is one count over all sites, so each waits for the others' images and classifiers")
 	}
 	if p.classDim > 0 {
 		f.Notes = append(f.Notes, p.classNote())
@@ -147,6 +157,9 @@ func (p *score) Report(_ context.Context, o *phase.Outcome) (s section.Section, 
 	}
 	if err := o.Folder.ReadJSON(file, &s.Score); err != nil || s.Score == nil {
 		return s, err
+	}
+	if sites := p.run.Spec.Sites; p.run.Spec.SharesScore() {
+		s.Score.Sites = len(sites.Roster) - len(sites.Without)
 	}
 	s.Score.Chance = 1 / float64(len(p.run.Classes))
 	return s, nil

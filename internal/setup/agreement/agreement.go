@@ -89,6 +89,13 @@ func (a *Agreement) Text() string {
 			line("renamed", "this site's %q is %q, among the %s", n.Own, n.Joint, cmp.Or(n.In, "names"))
 		}
 	}
+	switch score := r.Spec.Score; {
+	case !s.JointScore:
+	case score.TestImages:
+		line("score", "one over all sites, with this site's test images")
+	default:
+		line("score", "one over all sites, for which this site holds out %.3g %% of its units", 100*score.HeldOut)
+	}
 	line("relay", "%s", s.Relay)
 	line("code", "%s (%s)", a.Code, map[bool]string{true: "approved", false: "not approved yet"}[a.Approved])
 	for _, sentence := range append(a.Sentences(), a.aboutGain()) {

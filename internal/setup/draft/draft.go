@@ -115,14 +115,15 @@ type draft struct {
 	image          []int  // the config's key; nil: the base's own shape
 	thumbnail      []int  // likewise; nil: the network draws the images whole
 	// nominal is public; all settings follow from it and never from the counts.
-	nominal   int
-	transform config.Transform
-	undecided []string        // the settings that a few units decide
-	settings  config.RunSpec  // the sections that recommend fills in
-	tuned     *config.RunSpec // what Tune gives these sections; the config writes where settings differs
-	notes     []string        // for the owner
-	box       [2]int
-	sites     *config.Sites // nil until a joint run is settled
+	nominal    int
+	transform  config.Transform
+	undecided  []string        // the settings that a few units decide
+	settings   config.RunSpec  // the sections that recommend fills in
+	tuned      *config.RunSpec // what Tune gives these sections; the config writes where settings differs
+	notes      []string        // for the owner
+	box        [2]int
+	sites      *config.Sites // nil until a joint run is settled
+	jointScore *config.Score // of a joint run whose sites share it
 }
 
 // New surveys a folder and writes a config for it.

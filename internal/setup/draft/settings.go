@@ -29,6 +29,7 @@ func (d *draft) chooseSettings() error {
 		d.settings.Mixture = config.DefaultMixture()
 	}
 	recommendScore(r, d.testUnits, d.grouping != dataset.Grouping{}, d.Proposal)
+	d.settings.Score = cmp.Or(d.jointScore, d.settings.Score)
 	err := setTuned(r, d.grouped())
 	d.tuned = d.settings.Clone()
 	return err

@@ -20,13 +20,17 @@ func (o Options) forProposal() Options {
 }
 
 // Settle returns the config that init would write if this site had the units and the classes of
-// all, and what is to say of it. colour says that some site's images are in colour. The draft must be a Proposal.
-func (out *Draft) Settle(ctx context.Context, s *config.Sites, colour bool) (_ *config.RunSpec, notes []string, _ error) {
+// all, and what is to say of it. colour says that some site's images are in colour, and score is nil unless
+// the sites share it. The draft must be a Proposal.
+func (out *Draft) Settle(
+	ctx context.Context, s *config.Sites, colour bool, score *config.Score,
+) (_ *config.RunSpec, notes []string, _ error) {
 	d := new(*out.surveyed)
+	d.jointScore = score
 	if colour {
 		d.Channels = dataset.RGB
 	}
-	if d.sites, d.ScoreOn = s, scoreOnHeldOut; d.Delta == 0 { // each site's score is its own
+	if d.sites, d.ScoreOn = s, scoreOnHeldOut; d.Delta == 0 {
 		d.Delta = deltaFor(max(s.Units(), d.Nominal))
 	}
 	d, err := d.fit(ctx)
@@ -42,6 +46,18 @@ func (out *Draft) Settle(ctx context.Context, s *config.Sites, colour bool) (_ *
 	}
 	spec.Base = d.source
 	return spec, slices.DeleteFunc(d.notes, func(note string) bool { return slices.Contains(out.Problems, note) }), nil
+}
+
+// JointScore returns the score that init would write for so many units of all sites, or nil if they are too few.
+func (out *Draft) JointScore(s config.Sites, units int) (*config.Score, error) {
+	d := new(*out.surveyed)
+	s.JointScore = true
+	d.sites = &s
+	d.Nominal = units
+	d.notes = nil
+	d.undecided = nil
+	err := d.choose()
+	return d.settings.Score, err
 }
 
 // HasColour reports whether the images have colours that count, whatever the config makes of them.

@@ -26,6 +26,8 @@ type Merged struct {
 	// Proposals are in the joint names, to which steps has led each of them.
 	Proposals []Proposal
 	steps     [][]config.Names
+	// Score is nil unless the sites share it.
+	Score *config.Score
 }
 
 // Merge joins the sites' names and labels. The host's proposal comes first. An error addresses the later site.
@@ -46,7 +48,7 @@ func Merge(t Terms, proposals []Proposal) (*Merged, error) {
 	if err := errors.Join(checkClassColumns(proposals), checkLists(proposals)); err != nil {
 		return nil, err
 	}
-	m := &Merged{s, slices.Clone(proposals), make([][]config.Names, len(proposals))}
+	m := &Merged{Sites: s, Proposals: slices.Clone(proposals), steps: make([][]config.Names, len(proposals))}
 	if err := m.unifyNames(); err != nil {
 		return nil, err
 	}

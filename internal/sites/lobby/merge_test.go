@@ -202,6 +202,30 @@ func TestRenameJoinsTwoNamesOfAnAgreement(t *testing.T) {
 	}
 }
 
+func TestAllSitesHoldOutAlikeForAJointScore(t *testing.T) {
+	merged := func(change func(*Proposal)) *Merged {
+		all := []Proposal{proposal("north", "a"), proposal("south", "a")}
+		all[0].Size = 100
+		all[1].Size = 100
+		change(&all[1])
+		m, err := Merge(Terms{}, all)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return m
+	}
+	m := merged(func(p *Proposal) { p.TestImages = true })
+	if err := m.ShareScore(&config.Score{HeldOut: 0.05}); err != nil || !m.Sites.JointScore || m.Sites.Units() != 195 {
+		t.Errorf("got %+v, %v", m.Sites, err)
+	}
+	if m.ShareScore(&config.Score{HeldOut: 0.5}) == nil {
+		t.Error("the host takes half of the units")
+	}
+	if merged(func(p *Proposal) { p.OwnScore = true }).ShareScore(&config.Score{HeldOut: 0.05}) == nil {
+		t.Error("a site's own score becomes joint")
+	}
+}
+
 func TestMergeRefusesWhatDoesNotFit(t *testing.T) {
 	host := proposal("north", "a")
 	host.Kinds = []string{"polyp"}

@@ -12,6 +12,7 @@ import (
 type Offer struct {
 	Proposals []Proposal
 	Settings  *config.RunSpec // only what RunSpec.TakeSettings copies
+	Score     *config.Score   // nil unless the sites share it
 	Code      string          // of the agreement, as the host derives it
 }
 

@@ -11,8 +11,11 @@ import (
 type Proposal struct {
 	Name, Key string
 	Units     int // nominal, without those that the site holds out
+	Size      int // nominal, with those
 	Grouped   bool
-	Classes   []string
+	// TestImages says that the site's score reads its test images, and OwnScore that it wants no score of all sites.
+	TestImages, OwnScore bool
+	Classes              []string
 	// Classless says that the one class is no label: there are only regions or attributes.
 	Classless  bool
 	Label      string // the column of the classes; "" without one
@@ -47,7 +50,8 @@ func (t Terms) ID() [16]byte { return (&config.Sites{Run: t.Run}).ID() }
 func Describe(own *config.RunSpec) Proposal {
 	d, regions := own.Data, own.Data.Annotations.Schema()
 	p := Proposal{
-		Units: own.Nominal(), Grouped: d.Grouped(), Classes: d.ClassNames, Label: d.Table.Label,
+		Units: own.Nominal(), Size: d.NominalSize, TestImages: own.ScoresTestImages(),
+		Grouped: d.Grouped(), Classes: d.ClassNames, Label: d.Table.Label,
 		Classless: len(d.Attributes) > 0 && d.Table.Label == "",
 		Kinds:     regions.Kinds, Boxes: regions.Boxes, Window: string(d.Transform.Window),
 	}

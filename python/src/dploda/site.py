@@ -186,6 +186,7 @@ class Site(Synthesizer):
 
     def _propose(self, role: str, terms: dict[str, Any], invitation: str, invite: Callable[[str], object], names: Mapping[Any, Any] | None,
                  examples: tuple[Any, Any, Any], options: dict[str, Any]) -> Agreement:
+        own_score = any(key.partition(".")[0] == "score" or key == "evaluate.classifiers" for key in config.flat(self._keys))
         terms |= {"site": self.site, "map": mappings(names or {})}
         regions = Regions(options.pop("masks", None), options.pop("boxes", None), options.get("kinds"))
         recorded = terms | {"relay": terms["relay"] and re.sub(r"//[^/]*@", "//", terms["relay"])}  # without the login
@@ -200,7 +201,7 @@ class Site(Synthesizer):
                     progress.show(line)
 
             with closing(Progress(self._progress)) as progress:
-                execute(["sites", role, folder, *flags(of_init | terms), "--out", out, "--force", "--json", *self._site],
+                execute(["sites", role, folder, *flags(of_init | terms | {"own_score": own_score}), "--out", out, "--force", "--json", *self._site],
                         show, self._show_private, DPLODA_INVITATION=invitation)
             return out.with_suffix(".private.txt").read_text(encoding="utf-8")
 
