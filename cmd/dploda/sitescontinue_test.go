@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -61,6 +62,47 @@ func TestSitesFinishARunThatOthersLeave(t *testing.T) {
 		if !strings.Contains(text, "; "+sites+" took part in step") {
 			t.Errorf("the statement names no steps of %s:\n%s", sites, text)
 		}
+	}
+}
+
+func TestAClusterGoesOnWithoutASiteThatWithdraws(t *testing.T) {
+	testtier.Need(t, "runs a cluster and two other sites")
+	t.Parallel()
+	cluster := newSite(t, 1, 2, false)
+	cluster.ready(1, 2)
+	as := func(who string, args ...string) []string {
+		return append(args, "--cluster", cluster.address, "--identity", filepath.Join(cluster.folder, who))
+	}
+	all, code := proposeJointRun(t, func(h hospital) []string {
+		if h.name == "east" {
+			return as("op", twoClasses(h)...)
+		}
+		return twoClasses(h)
+	}, "north", "south", "east")
+	north, south, east := all[0], all[1], all[2]
+	for _, h := range all[:2] {
+		start(t, h.with("sites", "approve", h.path("run.yaml"), code)...).endsWith(0, "approved")
+	}
+	start(t, as("op", "sites", "approve", east.path("run.yaml"), code)...).endsWith(0, "approved")
+	start(t, as("c1", "sites", "allow", east.path("run.yaml"), code)...).endsWith(0, "may take part")
+	submit := as("op", "submit", east.path("run.yaml"), "--wait", "--out", east.path("run"))
+
+	stays, leaves, job := start(t, north.runs()...), start(t, south.runs()...), start(t, submit...)
+	leaves.until(func() bool { return south.steps() >= 2 })
+	leaves.strike(syscall.SIGKILL)
+	leaves.wait()
+	start(t, south.with("sites", "withdraw", south.path("run.yaml"))...).endsWith(0, "has withdrawn")
+	stays.endsWith(1, "site south has withdrawn")
+	job.endsWith(1, "site south has withdrawn")
+	start(t, north.with("sites", "continue", north.path("run.yaml"), "--without", "south")...).endsWith(0, "dploda run")
+	start(t, as("op", "sites", "continue", east.path("run.yaml"), "--without", "south")...).endsWith(0, "dploda submit")
+	for _, p := range []*process{start(t, north.runs()...), start(t, submit...)} {
+		p.endsWith(0, "privacy spent")
+	}
+	start(t, as("op", "ledger", "export", "--out", east.path("run", "share", "ledger.export"))...).endsWith(0, "")
+	start(t, "ledger", "verify", east.path("run", "share", "privacy.json")).endsWith(0, "north, east took part in")
+	if file := "run/share/adapter.safetensors"; !bytes.Equal(read(t, east.path(file)), read(t, north.path(file))) {
+		t.Error("the cluster has another model than north")
 	}
 }
 
