@@ -46,8 +46,8 @@ restarts forgets the word: the same command sends it again.`,
 				others = "but this state folder has no signed word of that: tell the others yourself, who go on with " +
 					"'dploda sites continue'"
 			}
-			text := fmt.Sprintf("site %s has withdrawn from run %s, %s.\n'dploda ledger show' says what was spent, and "+
-				"'dploda %s' gives the model of what was released\n",
+			text := fmt.Sprintf("site %s has withdrawn from run %s, %s.\n'dploda ledger show' says what was spent. "+
+				"This gives the model of what was released:\n\n  dploda %s\n",
 				spec.Sites.Self, spec.Sites.Run, others, f.startCommand(cmd, args[0]))
 			return f.show(cmd, map[string]any{"withdrawn": spec.Sites.Run, "others_told": told}, text)
 		},
