@@ -1,1 +1,1 @@
-../../pipeline/internal/method/guide/guide.py
+../../internal/method/guide/guide.py

@@ -1,1 +1,1 @@
-../../pipeline/internal/method/mixture/latent/mixture.py
+../../internal/method/mixture/latent/mixture.py

@@ -1,1 +1,1 @@
-../../pipeline/internal/method/mixture/mixture4.py
+../../internal/method/mixture/mixture4.py

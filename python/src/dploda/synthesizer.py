@@ -396,6 +396,7 @@ class Synthesizer:
                 keywords.refuse_conflicts(self._declared, self.domain, self._keys, data.options)
                 stated = config.from_keywords({key: self._declared[name] for name, key in keywords.DECLARED.items() if self._declared[name] is not None})
                 keys = {key: value for key, value in self._keys.items() if key != "base"}
+                keys["defaults"] = "tuned"  # a key that None removes then has the value that the run stored
                 config.write(workspace.request, request | {"labels_are_names": data.labels_are_names})
                 return config.without_none(config.merge(config.merge(config.read(workspace.run / "config.yaml"), stated), keys))
         workspace.refuse_changes(request)
