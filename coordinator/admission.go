@@ -133,13 +133,11 @@ func (c *Coordinator) rejoin(ctx context.Context, r ledger.RunView) error {
 		return fmt.Errorf("run %s was begun with real noise, and would go on with noise that anybody can predict: leave --test-seed away, also of each coordinator", c.run)
 	case then.Domain != now.Domain || then.Unit != now.Unit || then.Spec != now.Spec || then.Budget != now.Budget || !slices.Equal(then.Phases, now.Phases) || !reflect.DeepEqual(then.Roster, now.Roster):
 		return fmt.Errorf("run %s was admitted with another configuration; continue it with the one it was begun with, or start a new run", c.run)
-	case r.Closed:
-		return fmt.Errorf("run %s was closed by 'dploda ledger close'; start a new run", c.run)
 	}
 	if err := c.sameImages(ctx, then); err != nil {
 		return err
 	}
-	if r.Complete() {
+	if r.Complete() || r.Closed {
 		return destroyKey(c.opt.StateDir, c.run)
 	}
 	return nil

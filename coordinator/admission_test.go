@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -320,7 +321,7 @@ func TestLostTagsAreRefused(t *testing.T) {
 	}
 }
 
-// A closed run is over: it cannot be opened, its secret is gone, and what it had
+// A closed run is over: it takes no step, its secret is gone, and what it had
 // reserved is free.
 func TestClosedRun(t *testing.T) {
 	t.Parallel()
@@ -346,7 +347,11 @@ func TestClosedRun(t *testing.T) {
 	if _, err := os.Stat(keyPath(dir, x.id.ID)); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the closed run's secret: %v", err)
 	}
-	x.refused("a closed run", "was closed by 'dploda ledger close'")
+	closed := siteView(t, dir)
+	x.mustRun()
+	if !reflect.DeepEqual(siteView(t, dir), closed) {
+		t.Error("a closed run has added to the ledger")
+	}
 	onSite(t, dir, func(s *Store) error {
 		if err := s.CloseRun(ledger.RunID{9}); err == nil || !strings.Contains(err.Error(), "does not know run") {
 			return fmt.Errorf("closing no run: %v", err)

@@ -95,7 +95,7 @@ func (c *Coordinator) enterLeading(ctx context.Context, term uint64) error {
 	if err := c.admit(ctx, term); err != nil {
 		return err
 	}
-	if r, _ := c.ledger.fsm.run(c.run); r.Complete() {
+	if r, _ := c.ledger.fsm.run(c.run); r.Complete() || r.Closed {
 		return nil
 	}
 	return c.recallSecrets(ctx)
@@ -150,7 +150,8 @@ func (c *Coordinator) unknownRun() error {
 
 // Run takes the run through the phases given, which follow on one another and
 // on the completed ones; a completed phase's learner is brought to its final
-// state. observe may be nil; it is called from Run's goroutine.
+// state. A closed run takes no step: its learners are brought to the state after
+// their last Commit. observe may be nil; it is called from Run's goroutine.
 //
 // When ctx ends, an uncharged step is abandoned, a charged one is finished, a
 // checkpoint is written and Run returns ctx's error with ErrStopped. After any
@@ -180,7 +181,7 @@ func (c *Coordinator) runPhase(ctx context.Context, p Phase, observe func(Progre
 	if !ok || i < 0 {
 		return fmt.Errorf("phase %q was not admitted like this", p.Mechanism.Phase)
 	}
-	if current := r.Current(); current >= 0 && current < i {
+	if current := r.Current(); current >= 0 && current < i && !r.Closed {
 		return fmt.Errorf("phase %q cannot begin before phase %q is complete", p.Mechanism.Phase, r.Admit.Phases[current].Phase)
 	}
 	s, err := newPrivatePhase(c, p, i, observe)

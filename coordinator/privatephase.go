@@ -68,7 +68,7 @@ func (s *privatePhase) keepUp(ctx context.Context, _ bool) (done bool, err error
 		return false, err
 	}
 	view := s.phaseView()
-	return view.Complete && s.Applied == view.Commits, nil
+	return (view.Complete || view.Closed) && s.Applied == view.Commits, nil
 }
 
 func (s *privatePhase) readPushed(sections []checkpoint.Section) (func() ([]byte, error), error) {
@@ -95,7 +95,7 @@ func (s *privatePhase) take(n noisedSum) ([]byte, error) {
 }
 
 func (s *privatePhase) takeOver(ctx context.Context) error {
-	if s.phaseView().Complete { // the barrier has told of the end, after which there is no secret
+	if view := s.phaseView(); view.Complete || view.Closed { // the barrier has told of the end, after which there is no secret
 		return nil
 	}
 	if err := s.c.checkFiles(); err != nil {

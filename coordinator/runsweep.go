@@ -47,10 +47,14 @@ func knowsEnd(v ledger.View, r ledger.RunView) bool {
 
 // over reports that nobody goes on with the run, and that what it released is kept
 // elsewhere. A job that failed or was stopped after its private phases needs their last
-// checkpoint when it is started again.
+// checkpoint when it is started again, and so does a closed run, to make its model.
 func (s *Store) over(r ledger.RunView, known jobs.View) bool {
-	if r.Closed || !r.Complete() {
-		return r.Closed
+	released := slices.ContainsFunc(r.Phases, func(p ledger.PhaseView) bool { return p.Commits > 0 })
+	switch {
+	case r.Closed && !released:
+		return true
+	case !r.Closed && !r.Complete():
+		return false
 	}
 	if s.ledger.alone() {
 		_, err := os.Stat(s.keptMark(r.Admit.Run))
@@ -60,13 +64,13 @@ func (s *Store) over(r ledger.RunView, known jobs.View) bool {
 	return !ok || j.State == jobs.Completed
 }
 
-// keptMark says, in a site without a cluster, that a complete run's results are in its
+// keptMark says, in a site without a cluster, that a run's results are in its
 // own folder: no job tells.
 func (s *Store) keptMark(run ledger.RunID) string {
 	return filepath.Join(runFolder(s.stateDir, run), "kept")
 }
 
-// ResultsKept tells that what the complete run released is durable in its own folder.
+// ResultsKept tells that what a complete or closed run released is durable in its own folder.
 // Its files here may go, and those of runs before it do.
 func (c *Coordinator) ResultsKept() {
 	if !c.ledger.alone() {

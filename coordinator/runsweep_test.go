@@ -130,7 +130,10 @@ func TestFilesGoWithTheirRun(t *testing.T) {
 		}
 	}
 	x.kept()
-	check("run 8 was closed", 9)
+	check("run 8 was closed, and has no model yet", 8, 9)
+	x.as(8).mustRun()
+	x.kept()
+	check("the model of run 8 is kept", 9)
 }
 
 // In a cluster the job tells: one that failed after its private phases goes on from

@@ -141,11 +141,11 @@ func newLedgerClose() *cobra.Command {
 	var f siteFlags
 	cmd := &cobra.Command{
 		Use:   "close RUN",
-		Short: "Abandon a run and return its unspent budget to the data domain",
-		Long: `close ends a run that will not go on, such as one whose folder was deleted: it can
-never be continued, its secret is destroyed, and what it reserved and did not
-spend is the data domain's again. RUN is the whole id that 'dploda ledger show'
-prints.`,
+		Short: "End a run early and return its unspent budget to the data domain",
+		Long: `close ends a run's private steps for good: its secret is destroyed, and what it reserved
+and did not spend is the data domain's again. 'dploda run', or on a cluster 'dploda start', then
+makes the best model that its released steps allow, at no further ε. RUN is the whole id that
+'dploda ledger show' prints.`,
 		Args: oneArg("the whole id of the run"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			there, err := f.onCluster(cmd, func(c *api.Client) error { return c.CloseRun(cmd.Context(), args[0]) })
@@ -155,7 +155,12 @@ prints.`,
 			if err != nil {
 				return err
 			}
-			return f.show(cmd, map[string]string{"closed": args[0]}, fmt.Sprintf("run %s is closed\n", args[0]))
+			again := "repeat its 'dploda run'"
+			if there {
+				again = "'dploda start' its job"
+			}
+			text := fmt.Sprintf("run %s is closed\nfor the model of the steps that it has released, at no further ε, %s\n", args[0], again)
+			return f.show(cmd, map[string]string{"closed": args[0]}, text)
 		},
 	}
 	f.registerBoth(cmd)

@@ -80,14 +80,15 @@ type PhaseView struct {
 	Held     int
 	Restored bool // by a Restore
 	Complete bool
+	Closed   bool // the run is, so no step will follow
 	Started  bool // State is known
 	State    Hash // of the learner, after the last Commit or at the first Plan
 }
 
-// Short reports that the phase has no charge left for the steps that it lacks: it may be
-// completed with fewer than planned. A joint one may also have been completed so because of another site.
+// Short reports that the phase will never have the steps that it lacks: it has no charge left,
+// or its run is closed. A joint one may also have been completed so because of another site.
 func (p PhaseView) Short() bool {
-	return p.Commits < p.Mechanism.Steps && (p.Charges >= p.Mechanism.Charges() || p.Complete)
+	return p.Commits < p.Mechanism.Steps && (p.Charges >= p.Mechanism.Charges() || p.Complete || p.Closed)
 }
 
 // OpenPlan is a Plan without its Commit.
@@ -136,7 +137,7 @@ func (r *run) view() RunView {
 	v.Declared = r.declared
 	for i, p := range r.phases {
 		v.Phases = append(v.Phases, PhaseView{Mechanism: r.admit.Phases[i], Charges: p.charges, Held: p.held,
-			Commits: p.commits, Lost: p.lost, Restored: p.restored, Complete: p.done, Started: p.started, State: p.state})
+			Commits: p.commits, Lost: p.lost, Restored: p.restored, Complete: p.done, Closed: r.closed, Started: p.started, State: p.state})
 	}
 	if r.open != nil {
 		v.Open = &OpenPlan{ID: r.open.id, Plan: r.open.plan, Charged: r.open.charged, Charge: r.open.charge, Sent: r.open.sent,

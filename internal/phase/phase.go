@@ -99,8 +99,10 @@ type Info struct {
 	Releases string
 	Assumes  []string
 
-	File      string // what it leaves in share/ for sampling
-	Ablations []Ablation
+	File string // what it leaves in share/ for sampling
+	// Dispensable says that a model is better without File if the phase ended too short to be usable.
+	Dispensable bool
+	Ablations   []Ablation
 }
 
 // About implements Phase.

@@ -54,10 +54,11 @@ func (s *privateSteps) take(ctx context.Context, stage string, scored []byte) er
 	if err != nil {
 		return err
 	}
-	if err := runPhases(ctx, s.prepared, c, phases, learners); err != nil {
+	included, err := runPhases(ctx, s.prepared, c, phases, learners)
+	if err != nil {
 		return err
 	}
-	if err := saveLearners(ctx, s.prepared, learners); err != nil {
+	if err := saveLearners(ctx, s.prepared, included); err != nil {
 		return err
 	}
 	if err := s.exec.keepLedger(s.prepared, c); err != nil {
@@ -66,7 +67,7 @@ func (s *privateSteps) take(ctx context.Context, stage string, scored []byte) er
 	if err := s.folder.MarkDone(stage); err != nil {
 		return err
 	}
-	if stage == stageScore || !s.Scored() { // the last one
+	if stage == stageScore || !s.Scored() || len(included) < len(learners) { // the last one: see narrowTo
 		c.ResultsKept()
 		s.close()
 	}
@@ -113,24 +114,29 @@ func newPhases(p *prepared, scored []byte) (phases []coordinator.Phase, _ []phas
 	return phases, learners, err
 }
 
-// runPhases takes phases to their end, and reports their progress.
+// runPhases takes phases to their end, and reports their progress. It returns the learners whose
+// results the model includes.
 func runPhases(
 	ctx context.Context, p *prepared, c *coordinator.Coordinator, phases []coordinator.Phase, learners []phase.Learner,
-) error {
+) (included []phase.Learner, _ error) {
 	lines, err := p.folder.Metrics()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	events, _, err := metrics.OpenEvents(p.folder)
 	if err != nil {
-		return errors.Join(err, lines.Close())
+		return nil, errors.Join(err, lines.Close())
 	}
 	descent, _ := phase.Find[*dpsgd.Learner](learners)
 	w := &watcher{prepared: p, metrics: lines, events: events, learner: descent, coordinator: c}
 	for i := 0; i < len(phases) && err == nil; i++ {
-		if err = c.Run(ctx, phases[i:i+1], w.observe); err == nil {
-			run, _ := c.Ledger().Run(p.runID())
-			err = finishShort(p.Plan, run, phases[i].Mechanism.Phase, learners[i])
+		if err = c.Run(ctx, phases[i:i+1], w.observe); err != nil {
+			break
+		}
+		run, _ := c.Ledger().Run(p.runID())
+		var include bool
+		if include, err = finishShort(p.Plan, run, phases[i].Mechanism.Phase, learners[i]); include {
+			included = append(included, learners[i])
 		}
 	}
 	w.end()
@@ -138,7 +144,7 @@ func runPhases(
 		last := phases[len(phases)-1].Mechanism
 		w.record(last.Phase, last.Steps)
 	}
-	return cmp.Or(err, w.err, lines.Close(), events.Close())
+	return included, cmp.Or(err, w.err, lines.Close(), events.Close())
 }
 
 // saveLearners writes the learners' results into share/.

@@ -36,10 +36,12 @@ func loadModel(p *prepared) (*model, error) {
 	}
 	files := map[string][]byte{}
 	for _, own := range p.Phases {
-		if name := own.About().File; name != "" {
-			if files[name], err = os.ReadFile(p.folder.Share(name)); err != nil {
-				return nil, err
-			}
+		name := own.About().File
+		if name == "" || own.About().Dispensable && recipe.Hashes()[name] == "" { // see finishShort
+			continue
+		}
+		if files[name], err = os.ReadFile(p.folder.Share(name)); err != nil {
+			return nil, err
 		}
 	}
 	return newModel(p, a, *recipe, files)

@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/evaluate/features"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/runner/rundata"
+	"github.com/dploda/dploda/internal/setup/admission"
 	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
@@ -86,7 +87,9 @@ func withTest(data *rundata.Data, test dataset.Dataset) []dataset.Dataset {
 // checkStart refuses to spend the budget on a sampling that would end at once, or fill the disk.
 func checkStart(s *session) error {
 	if s.opts.Finish != nil && s.opts.Finish() && !s.folder.Done(rundir.StageFinetune) {
-		return fmt.Errorf("the run in %s has not begun to sample: leave --finish out", s.folder.Path())
+		if err := checkClosed(s); err != nil {
+			return err
+		}
 	}
 	if s.Generative == nil || s.folder.Done(rundir.MarkAdmitted) {
 		return nil
@@ -95,6 +98,24 @@ func checkStart(s *session) error {
 		return fmt.Errorf("%w, or lower sample.images", err)
 	}
 	return nil
+}
+
+// checkClosed refuses --finish for a run that may still take private steps: only closing it ends them for good.
+func checkClosed(s *session) error {
+	state, err := s.exec.stateDir()
+	if err != nil {
+		return err
+	}
+	id, _ := rundir.ReadIdentity(s.opts.Out)
+	run, known := admission.SiteLedger(state).Run(id.RunID)
+	if run.Closed {
+		return nil
+	}
+	remedy := "leave --finish out"
+	if known && s.Spec.Sites == nil {
+		remedy += fmt.Sprintf(", or first end its private steps for good with 'dploda ledger close %s'", run.Admit.Run)
+	}
+	return fmt.Errorf("the run in %s has not begun to sample: %s", s.folder.Path(), remedy)
 }
 
 // checkBeforeSpending tries out all that could fail after a private step.

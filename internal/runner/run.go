@@ -178,6 +178,7 @@ func runStages(outer context.Context, s *session) (_ *results.Report, err error)
 	if err != nil {
 		return nil, err
 	}
+	p = narrowTo(p, model)
 	samples, err := sampleStage(ctx, p, workers, model)
 	if err != nil {
 		return nil, err

@@ -57,8 +57,8 @@ func withSetting(recipe results.Recipe, s trial.Setting) results.Recipe {
 
 // reportTrial adds the choice to the section of the guide, whose statistics made it.
 func reportTrial(p *prepared, m *model, report *results.Report) {
-	if p.Spec.Sample.Tune {
-		report.Phases["guide"].Summary += fmt.Sprintf(" Trials of %d images against these statistics, which cost no ε, chose a guidance of %.3g and a noise of %.3g, where the config allows %g and %g.",
+	if guide := report.Phases["guide"]; guide != nil && p.Spec.Sample.Tune {
+		guide.Summary += fmt.Sprintf(" Trials of %d images against these statistics, which cost no ε, chose a guidance of %.3g and a noise of %.3g, where the config allows %g and %g.",
 			sampler.TrialImages(p.Spec.Sample), m.recipe.Sample.Guidance, m.recipe.Mixture.Noise, p.Spec.Sample.Guidance, p.Spec.Mixture.Noise)
 	}
 }

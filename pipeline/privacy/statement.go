@@ -124,6 +124,9 @@ func (p StatementPhase) Restoration() string {
 	if p.StepsReleased == nil {
 		return ""
 	}
+	if p.StepsLost == nil && p.ShareSigmaGrid == 0 && p.StepsCharged < p.StepsPlanned+p.StepsReserved {
+		return fmt.Sprintf("the run was closed, and the phase ended short: %d of %d steps are released", *p.StepsReleased, p.StepsPlanned)
+	}
 	if p.StepsLost == nil && p.ShareSigmaGrid > 0 {
 		return fmt.Sprintf("a site withdrew or used up its reserve of charges, and the phase ended short: %d of %d steps are released", *p.StepsReleased, p.StepsPlanned)
 	}

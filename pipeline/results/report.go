@@ -128,7 +128,7 @@ func (r *Report) SumOfParts() (sum float64) {
 	return sum
 }
 
-// ShortPhase is a phase whose charges were used up by crashes or a restore.
+// ShortPhase is a phase whose run was closed, or whose charges were used up by crashes or a restore.
 type ShortPhase struct {
 	Phase   string `json:"phase"`
 	Steps   int    `json:"steps"` // released

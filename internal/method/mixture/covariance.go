@@ -39,11 +39,6 @@ func (f *fit) setAxes(e clipped.Means) {
 	copy(f.axes, axes)
 }
 
-// Finish implements phase.Finisher. Without a covariance, all samples of a component would be equal.
-func (f *fit) Finish() (usable bool) {
-	return f.stage() > covarianceStage || f.stage() == covarianceStage && f.totals.Steps > 0
-}
-
 // Encode implements phase.Estimator.
 func (f *fit) Encode() ([]byte, error) { return f.result().encode() }
 
@@ -52,7 +47,7 @@ func (f *fit) Encode() ([]byte, error) { return f.result().encode() }
 func (f *fit) result() *model {
 	const inflation = 1.15 // makes up for the variance that clipping and shrinkage lose
 	m, e, variances, axes := *f.model, f.estimator(), f.variances, f.axes
-	if f.stage() == covarianceStage {
+	if f.stage() == covarianceStage && e.Steps > 0 {
 		variances, axes = f.principal(e)
 	}
 	m.factor, m.locals = slices.Clone(axes), nil

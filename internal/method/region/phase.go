@@ -64,7 +64,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	}
 	m, err := r.Subsampled(name, epsilon, len(p.settings.schedule()), maxBatch, func(float64) int { return newModel(p.settings).sumDim() })
 	p.Info = phase.Info{
-		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower regions.share", File: file,
+		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower regions.share", File: file, Dispensable: true,
 		Releases: file + " holds noised frequencies of the kinds of region, noised means and covariances of their places, shapes and colours, and noised mean features within, on and outside their outlines. " +
 			"The " + p.settings.marks() + " are as private as the pixels: in each sum, all images of a unit and all their regions were clipped once, as one vector",
 	}

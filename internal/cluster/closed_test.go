@@ -1,0 +1,55 @@
+package cluster
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/evaluate/retrain"
+	"github.com/dploda/dploda/pipeline/privacy"
+)
+
+// The coordinator that leads afterwards is another one, which has the released steps only as a follower.
+func TestAJobWhoseRunWasClosedGivesAModel(t *testing.T) {
+	t.Parallel()
+	s := newTestSite(t)
+	s.coordinator("c1", nil)
+	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
+	s.coordinator("c2", nil)
+	s.register()
+	const planned = 2000
+	images := s.images(20)
+	j := s.submit(images, absolute(t, testBase), planned)
+	id := j.Job.String()
+	s.worker("w1", images)
+	s.eventually("steps are released", func() bool {
+		p := s.status().Job
+		return p != nil && p.Stage == "finetune" && p.Done >= 3
+	})
+	must(s.client.Stop(t.Context(), id))
+	s.eventually("the job is stopped", func() bool { return s.job(j.Job).State.Ended() })
+	s.eventually("the run is closed", func() bool { return s.client.CloseRun(t.Context(), id) == nil })
+	closed := must(s.client.Ledger(t.Context()))
+	s.eventually("c2 leads", func() bool {
+		_ = s.client.TransferLeadership(t.Context(), s.awaitID("c2")) // the status tells
+		return s.status().Leader == "c2"
+	})
+	must(s.client.Start(t.Context(), id))
+	s.eventually("the job is started", func() bool { return s.job(j.Job).State != jobs.StoppedAt })
+
+	share := s.results(j)
+	if !bytes.Equal(closed, must(s.client.Ledger(t.Context()))) {
+		t.Error("the ledger has changed")
+	}
+	exported := filepath.Join(t.TempDir(), "ledger")
+	if err := os.WriteFile(exported, closed, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	must(privacy.Verify(filepath.Join(share, "privacy.json"), exported))
+	report := must(retrain.ReadReport(share))
+	if report.Steps < 3 || report.StepsPlanned != planned || report.SyntheticImages != 4 {
+		t.Error(report.Summary("run"))
+	}
+}
