@@ -109,7 +109,8 @@ func (r *finished) imagesToTest() (_ evaluate.Subset, description string, _ erro
 	if test, err := r.testImages(); err != nil || test.Len() > 0 {
 		return test, "the data folder's test images", err
 	}
-	training, heldOut, err := r.splitImages()
+	all, trained, held, err := r.splitUnits()
+	training, heldOut := imagesOf(all, trained), imagesOf(all, held)
 	if heldOut.Len() == 0 {
 		return training, "the training images, as the folder has no readable test images; new images may do worse", err
 	}

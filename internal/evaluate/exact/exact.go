@@ -77,16 +77,15 @@ func (r *finished) testImages() (none evaluate.Subset, _ error) {
 	return none, nil
 }
 
-// splitImages returns the images that the run trained on, and those that it held out.
-func (r *finished) splitImages() (training, heldOut evaluate.Subset, _ error) {
+// splitUnits returns the run's images, the units that it trained on, and those that it held out, if any.
+func (r *finished) splitUnits() (all dataset.Dataset, training, heldOut *dataset.Units, _ error) {
 	data, err := r.source.Open()
 	if err != nil {
-		return training, heldOut, err
+		return nil, nil, nil, err
 	}
 	images := data.Train.Images
-	trained, held := r.Split(images, data.Train.Units)
-	all := inputs.AsJoint(r.Spec, images)
-	return imagesOf(all, trained), imagesOf(all, held), rundata.CheckShape(r.Plan, "images", images)
+	training, heldOut = r.Split(images, data.Train.Units)
+	return inputs.AsJoint(r.Spec, images), training, heldOut, rundata.CheckShape(r.Plan, "images", images)
 }
 
 // imagesOf returns the images of some units; nil stands for none.

@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/evaluate/nearest"
 	"github.com/dploda/dploda/internal/evaluate/retrain"
 	"github.com/dploda/dploda/internal/runner/rundata"
+	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/pipeline/results"
@@ -42,19 +43,16 @@ func FindNearest(ctx context.Context, spec *config.RunSpec, opts Options, sample
 	if r.Generative == nil {
 		return nil, errors.New("the run trained a classifier and made no images: there is nothing to compare")
 	}
-	var sets nearest.Sets
-	if sets.Synthetic, err = openPublished(cmp.Or(samples, filepath.Join(opts.Out, "share")), r.Classes); err != nil {
+	synthetic, err := openPublished(cmp.Or(samples, filepath.Join(opts.Out, "share")), r.Classes)
+	if err != nil {
 		return nil, err
 	}
 	r.obs.Stage("read the images")
-	if sets.Training, sets.HeldOut, err = r.splitImages(); err != nil {
+	sets, err := r.realSets()
+	if err != nil {
 		return nil, err
 	}
-	if test, err := r.testImages(); err != nil {
-		return nil, err
-	} else if test.Len() > 0 {
-		sets.HeldOut = test
-	}
+	sets.Synthetic = synthetic
 	if err := rundata.CheckShape(r.Plan, "synthetic images", sets.Synthetic); err != nil {
 		return nil, err
 	}
@@ -78,6 +76,39 @@ func FindNearest(ctx context.Context, spec *config.RunSpec, opts Options, sample
 		return nil, err
 	}
 	return n, disk.Replace(n.Page, page, 0o600)
+}
+
+// realSets returns the real images to compare with. It prefers the units that the run held out to the folder's
+// test images, since only a coin tells those from the training units.
+func (r *finished) realSets() (sets nearest.Sets, _ error) {
+	all, training, heldOut, err := r.splitUnits()
+	if err != nil {
+		return sets, err
+	}
+	sets.Training, sets.TrainingUnits = imagesOf(all, training), placesOf(training)
+	if sets.Random = heldOut != nil && heldOut.Len() > 0; !sets.Random {
+		test, err := r.testImages()
+		if err != nil || test.Len() == 0 {
+			return sets, err
+		}
+		all = test.Dataset
+		if heldOut, err = r.source.Reader.Units(r.Spec.Data, r.source.Folder, all); err != nil {
+			heldOut = dataset.EachImage(all.Len()) // a table of units need not list the test images
+		}
+	}
+	sets.HeldOut, sets.HeldOutUnits = imagesOf(all, heldOut), placesOf(heldOut)
+	return sets, nil
+}
+
+// placesOf returns where each unit's images are in the result of imagesOf.
+func placesOf(units *dataset.Units) (places [][]int) {
+	next := 0
+	for unit := range units.Len() {
+		n := len(units.Images(unit))
+		places = append(places, slices.Collect(sampler.Range(next, next+n)))
+		next += n
+	}
+	return places
 }
 
 // openPublished reads the synthetic images in a folder.

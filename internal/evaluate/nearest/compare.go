@@ -7,12 +7,18 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/evaluate"
+	"github.com/dploda/dploda/internal/section"
 )
 
 // Sets are what is compared. The real images are subsets of opened folders, which know their files.
 type Sets struct {
 	Synthetic         dataset.Dataset
 	Training, HeldOut evaluate.Subset // HeldOut may be empty
+	// TrainingUnits and HeldOutUnits group the images of these sets, by their places in them.
+	TrainingUnits, HeldOutUnits [][]int
+	// Random says that a coin decided which units were held out. Test images may differ from the training
+	// images in other ways than that the run never saw them.
+	Random bool
 }
 
 // Distances describe those of the synthetic images to their nearest ones in a set of real images.
@@ -34,8 +40,10 @@ type Comparison struct {
 	// Distances are to all training images and, if there are held-out ones, to equally many of both kinds.
 	Distances []Distances `json:"distances"`
 	// NearerToTraining is the share of synthetic images that are nearer to those training images than to
-	// those held-out ones; a half where nothing is memorised.
+	// those held-out ones.
 	NearerToTraining *float64 `json:"nearer_to_training,omitempty"`
+	// ByChance holds that share, with a probability of 99 %, for a model that has seen neither.
+	ByChance *section.Interval `json:"nearer_by_chance,omitempty"`
 
 	sets              Sets
 	training, heldOut []match
@@ -54,31 +62,7 @@ func Compare(ctx context.Context, sets Sets) (*Comparison, error) {
 			c.Suspects = append(c.Suspects, i)
 		}
 	}
-	// A larger set has nearer images by chance.
-	n := min(sets.Training.Len(), sets.HeldOut.Len())
-	if n == 0 {
-		return c, nil
-	}
-	training := c.training
-	if n < sets.Training.Len() {
-		if training, err = c.measure(ctx, "training, a sample", evaluate.Spread(sets.Training, n)); err != nil {
-			return nil, err
-		}
-	}
-	c.sameHeldOut = evaluate.Spread(sets.HeldOut, n)
-	if c.heldOut, err = c.measure(ctx, "held out", c.sameHeldOut); err != nil {
-		return nil, err
-	}
-	var nearer float64
-	for i, m := range training {
-		if other := c.heldOut[i].distance; m.distance < other {
-			nearer++
-		} else if m.distance == other {
-			nearer += 0.5
-		}
-	}
-	c.NearerToTraining = new(nearer / float64(len(training)))
-	return c, nil
+	return c, c.calibrate(ctx)
 }
 
 // measure searches one set, and adds its Distances.
@@ -110,14 +94,4 @@ func (c *Comparison) Verdict() string {
 	default:
 		return fmt.Sprintf("%d of %d synthetic images look like copies of training images", n, c.SyntheticImages)
 	}
-}
-
-// Baseline holds the training images against the held-out ones, in a sentence.
-func (c *Comparison) Baseline() string {
-	if c.NearerToTraining == nil {
-		return "There are no held-out images, so nothing tells how near a synthetic image comes to a real one by chance."
-	}
-	heldOut := c.Distances[len(c.Distances)-1]
-	return fmt.Sprintf("Of equally many training and held-out images, a training image is the nearer one for %.1f %% of the synthetic images; chance gives about 50 %%. "+
-		"Against the %d held-out images, which the generator never saw, the same test suspects %d.", 100**c.NearerToTraining, heldOut.Images, heldOut.Suspected)
 }

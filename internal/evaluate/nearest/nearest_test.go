@@ -19,7 +19,7 @@ func whole(d dataset.Dataset) evaluate.Subset {
 
 func compare(t *testing.T, synthetic dataset.Dataset, training, heldOut evaluate.Subset) (*Comparison, string) {
 	t.Helper()
-	c, err := Compare(t.Context(), Sets{synthetic, training, heldOut})
+	c, err := Compare(t.Context(), Sets{synthetic, training, heldOut, unitsOf(training, 1), unitsOf(heldOut, 1), true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +83,7 @@ func TestPlantedCopiesAreFoundAndNoOthers(t *testing.T) {
 			}
 		}
 		// The standard deviation is about 0.05. Sets of unequal size would give 0.8.
-		if math.Abs(*c.NearerToTraining-0.5) > 0.17 || c.Distances[1].Images != 150 || c.Distances[2].Suspected != 0 {
+		if math.Abs(*c.NearerToTraining-0.5) > 0.17 || c.Distances[1].Images != c.Distances[2].Images || c.Distances[2].Suspected != 0 {
 			t.Errorf("%s: %v are nearer to training images, %+v", name, *c.NearerToTraining, c.Distances)
 		}
 	}
@@ -91,7 +91,7 @@ func TestPlantedCopiesAreFoundAndNoOthers(t *testing.T) {
 
 func TestAGeneratorThatMemorisesIsNearerToTheTrainingImages(t *testing.T) {
 	real := drawn.Shapes(1, 100)
-	if c, _ := compare(t, real, whole(real), whole(drawn.Shapes(2, 300))); *c.NearerToTraining != 1 || len(c.Suspects) != 100 {
+	if c, _ := compare(t, real, whole(real), whole(drawn.Shapes(2, 300))); *c.NearerToTraining < 0.9 || !c.BeyondChance() || len(c.Suspects) != 100 {
 		t.Errorf("%+v", c)
 	}
 }
