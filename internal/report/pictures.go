@@ -25,7 +25,7 @@ func (r *Run) writePage(report *results.Report, statement *privacy.Statement) er
 		return err
 	}
 	pictures := map[string][]byte{}
-	for _, name := range []string{results.SamplesFile, results.ConfusionFile, results.CurveFile} {
+	for _, name := range []string{results.SamplesFile, results.ConfusionFile} {
 		content, err := os.ReadFile(r.Folder.Share(name))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -133,13 +133,16 @@ func (r *Run) drawConfusion(report *results.Report) error {
 	return m.Write(r.Folder.Share(results.ConfusionFile))
 }
 
-// drawCurve gives the report its curve and writes share/curve.png, if the run released its losses.
+// drawCurve writes share/curve.png, if the run released its losses, and gives the report the curve if it
+// shows more than noise.
 func (r *Run) drawCurve(report *results.Report) error {
 	steps, losses, smoothed, err := metrics.Losses(r.Folder.Path("metrics.jsonl"), r.Training().Phase)
 	if err != nil || len(steps) < 2 {
 		return err
 	}
-	report.Loss = results.LossChart(charts.Curve{X: steps, Y: losses}, charts.Curve{X: steps, Y: smoothed})
+	if changes(losses) {
+		report.Loss = results.LossChart(charts.Curve{X: steps, Y: losses}, charts.Curve{X: steps, Y: smoothed})
+	}
 	return images.Chart{
 		Title: r.Spec.Name + ": " + report.Training(), X: "step", Y: "loss, as released",
 		Curves: []images.Curve{{Name: "each step", X: steps, Y: losses}, {Name: "smoothed", X: steps, Y: smoothed}},

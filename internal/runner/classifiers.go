@@ -90,7 +90,9 @@ func (d *dispatcher) train(ctx context.Context, in evaluate.Inputs, b *trainings
 
 // fitClassifier trains the first classifier until it fits the synthetic images. That costs only
 // time, whereas the score of an undertrained one would waste ε.
-func (d *dispatcher) fitClassifier(ctx context.Context, in evaluate.Inputs, synthetic dataset.Dataset) (*evaluate.Result, error) {
+func (d *dispatcher) fitClassifier(
+	ctx context.Context, in evaluate.Inputs, synthetic dataset.Dataset,
+) (*evaluate.Result, error) {
 	t := evaluate.Training{
 		Set: syntheticImages, First: synthetic.Len(), Network: string(evaluate.Config(in.Run, 1).Network),
 		Score: evaluate.ScoreReport, Keep: true,

@@ -33,7 +33,9 @@ func completed(
 // checkSameInputs refuses to show a report for another base, other images or other features than its own.
 // The config's hash does not tell them apart, since they may have moved. The images are opened only if
 // the config names another place than it did.
-func checkSameInputs(resolved *runplan.Plan, opts RunOptions, exec executor, folder *rundir.Folder, report *results.Report) error {
+func checkSameInputs(
+	resolved *runplan.Plan, opts RunOptions, exec executor, folder *rundir.Folder, report *results.Report,
+) error {
 	now, path := resolved.Spec, folder.Path("config.yaml")
 	content, err := folder.Config()
 	if err != nil {

@@ -70,7 +70,8 @@ func (e *evaluators) Work(ctx context.Context, phase string, body []byte) ([]byt
 		return result.Body, nil
 	}
 	e.kinds = append(e.kinds, result.Kind)
-	return result.Body, errors.Join(e.stage.partial.Save(ctx, evaluatorsValue, []byte(ledger.Arithmetic(e.kinds))), e.record())
+	err = e.stage.partial.Save(ctx, evaluatorsValue, []byte(ledger.Arithmetic(e.kinds)))
+	return result.Body, errors.Join(err, e.record())
 }
 
 func (e *evaluators) record() error {

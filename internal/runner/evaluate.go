@@ -27,7 +27,9 @@ type evaluation struct {
 // evaluateStage trains models on the synthetic images, and counts with noise how they do on the held-out
 // units. A run with attributes or regions keeps its probe or segmenter even without such units, so that the
 // owner can test it. s is nil in a run that has trained its classifier on the private images.
-func evaluateStage(ctx context.Context, p *prepared, workers *workerPool, steps *privateSteps, s *samples) (e evaluation, _ error) {
+func evaluateStage(
+	ctx context.Context, p *prepared, workers *workerPool, steps *privateSteps, s *samples,
+) (e evaluation, _ error) {
 	if s != nil && (p.Scored() || p.BeyondClass()) {
 		err := p.once(ctx, stageClassifier, workers, func(ctx context.Context, d *dispatcher) error {
 			return trainModels(ctx, p, d, s)

@@ -14,13 +14,15 @@ import (
 	"github.com/dploda/dploda/internal/storage/tags"
 )
 
+// stageFunc carries a stage out. It keeps partial results in the store, and must mark the stage as done.
+type stageFunc func(context.Context, *parts.Store) error
+
 // executor is where a run is carried out: on this machine (local), or on one coordinator of a
 // cluster (replicated). All coordinators of a cluster go through all stages together.
 type executor interface {
 	// once calls do on one machine, unless the stage is done, and returns when this machine has
-	// what do wrote into the folder. do keeps partial results in the store that it is given, and
-	// must mark the stage as done.
-	once(ctx context.Context, folder *rundir.Folder, stage string, do func(context.Context, *parts.Store) error) error
+	// what do wrote into the folder.
+	once(ctx context.Context, folder *rundir.Folder, stage string, do stageFunc) error
 	// hire returns workers for a run. It calls broken if too many of them fail for good.
 	hire(ctx context.Context, p *prepared, broken context.CancelCauseFunc) (*crew.Crew, error)
 	// finishing reports whether somebody has asked that the sampling end early.

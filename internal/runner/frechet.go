@@ -22,7 +22,8 @@ func tryFeatures(ctx context.Context, p *prepared) error {
 		n    int
 	}{{"held-out", p.test.Len()}, {"training", p.data.Train.Images.Len()}, {"synthetic", p.Spec.Sample.Images}} {
 		if set.n < 2 {
-			return fmt.Errorf("evaluate.features: a Fréchet distance needs at least two %s images, not %d; leave evaluate.features out, or give more", set.what, set.n)
+			return fmt.Errorf("evaluate.features: a Fréchet distance needs at least two %s images, not %d; leave "+
+				"evaluate.features out, or give more", set.what, set.n)
 		}
 	}
 	g, err := p.features.Gaussian(ctx, p.dev, 1, evaluate.First(p.test, 2))

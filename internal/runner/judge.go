@@ -32,7 +32,9 @@ type judge struct {
 
 // judgeSamples draws the report's pictures, trains its classifiers and, where the real images are declared
 // public, compares with those.
-func judgeSamples(ctx context.Context, p *prepared, d *dispatcher, s *samples, out *report.Run, rep *results.Report) error {
+func judgeSamples(
+	ctx context.Context, p *prepared, d *dispatcher, s *samples, out *report.Run, rep *results.Report,
+) error {
 	reportTrial(p, s.model, rep)
 	synthetic, err := s.read(ctx, p, d)
 	if err != nil {

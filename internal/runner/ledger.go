@@ -37,7 +37,9 @@ func admit(ctx context.Context, p *prepared) (ledger.View, error) {
 }
 
 // openCoordinator opens the ledger for a run, and admits the run. workers may be nil if no step is to be taken.
-func openCoordinator(ctx context.Context, p *prepared, workers func(term uint64) (fleet.Fleet, error)) (*admitted, error) {
+func openCoordinator(
+	ctx context.Context, p *prepared, workers func(term uint64) (fleet.Fleet, error),
+) (*admitted, error) {
 	state, err := p.exec.stateDir()
 	if err != nil {
 		return nil, err

@@ -45,7 +45,7 @@ type local struct {
 	opts RunOptions
 }
 
-func (l *local) once(ctx context.Context, folder *rundir.Folder, stage string, do func(context.Context, *parts.Store) error) error {
+func (l *local) once(ctx context.Context, folder *rundir.Folder, stage string, do stageFunc) error {
 	path := folder.Private(rundir.PartsFolder + "-" + stage)
 	if !folder.Done(stage) {
 		partial, err := parts.Open(path)

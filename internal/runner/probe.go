@@ -67,7 +67,8 @@ func probe(ctx context.Context, r *runplan.Plan, dev device.Device, threads int)
 		return err
 	}
 	if !slices.Equal(again, first) {
-		return fmt.Errorf("the probe found that the frozen base changes on device %s, or that its steps are not reproducible; nothing private was touched", dev.Kind())
+		return fmt.Errorf("the probe found that the frozen base changes on device %s, or that its steps are not "+
+			"reproducible; nothing private was touched", dev.Kind())
 	}
 	list, err := r.Network.List()
 	if err != nil {
@@ -101,7 +102,8 @@ func checkProbe(list *device.OpList, first, second []int32, dev device.Device) e
 		}
 		from, to := p.Offset, p.Offset+p.Len()
 		if !slices.ContainsFunc(first[from:to], moves) && !slices.ContainsFunc(second[from:to], moves) {
-			return fmt.Errorf("the probe found that %s gets no gradient on device %s: it would never train; nothing private was touched", p.Name, dev.Kind())
+			return fmt.Errorf("the probe found that %s gets no gradient on device %s: it would never train; nothing "+
+				"private was touched", p.Name, dev.Kind())
 		}
 	}
 	return nil
@@ -109,7 +111,9 @@ func checkProbe(list *device.OpList, first, second []int32, dev device.Device) e
 
 // tryAutoencoder takes public images to their latents and one of these back, so that an autoencoder
 // that fails, or a device without room for it, is known before the budget is spent.
-func tryAutoencoder(ctx context.Context, r *runplan.Plan, dev device.Device, public dataset.Dataset) (*autoencoder.Latents, error) {
+func tryAutoencoder(
+	ctx context.Context, r *runplan.Plan, dev device.Device, public dataset.Dataset,
+) (*autoencoder.Latents, error) {
 	latents, err := rundata.Encoding{Plan: r, Device: dev, Threads: 1}.Latents(ctx, public)
 	if latents == nil || err != nil {
 		return nil, err

@@ -56,7 +56,8 @@ func reuse(folder string, commands []string) string {
 	if !disk.Exists(folder, "stages", rundir.StageReport) {
 		steps = slices.Insert(steps, 0, "resume it with the config that it began with and --out "+terminal.Quote(folder))
 	} else if steps == nil {
-		steps = []string{fmt.Sprintf("its results are in share/ there, and 'dploda sample --run %s --seed 2 --out more' draws other images", terminal.Quote(folder))}
+		steps = []string{fmt.Sprintf("its results are in share/ there, and 'dploda sample --run %s --seed 2 --out "+
+			"more' draws other images", terminal.Quote(folder))}
 	}
 	return fmt.Sprintf("the run in %s has the same training, so no more ε is needed: %s", folder, strings.Join(steps, ", then "))
 }
@@ -92,8 +93,10 @@ func remedyForBudget(err error, p *prepared, state string) error {
 	}
 	for _, earlier := range view.Runs {
 		if admission.Unfinished(earlier) && fmt.Sprintf("%x", earlier.Admit.Spec[:]) == p.Spec.Hash() {
-			return fmt.Errorf("%w, since run %s of the same config is unfinished and holds it. That run's folder is not %s: to resume it at no further ε, "+
-				"repeat the command in the directory where it began, or name its folder with --out. Only if the folder is lost, 'dploda ledger close %[2]s' ends the run for good",
+			return fmt.Errorf("%w, since run %s of the same config is unfinished and holds it. That run's folder is not "+
+				"%s: to resume it at no further ε, "+
+				"repeat the command in the directory where it began, or name its folder with --out. Only if the folder is "+
+				"lost, 'dploda ledger close %[2]s' ends the run for good",
 				ledger.ErrBudget, earlier.Admit.Run, p.opts.Out)
 		}
 	}

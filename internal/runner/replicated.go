@@ -39,7 +39,7 @@ type replicated struct {
 
 // once replicates the partial results too, for the next leader. It also publishes a stage that this
 // coordinator finished just before it was killed.
-func (r *replicated) once(ctx context.Context, folder *rundir.Folder, stage string, do func(context.Context, *parts.Store) error) error {
+func (r *replicated) once(ctx context.Context, folder *rundir.Folder, stage string, do stageFunc) error {
 	replicas, where := r.replica.Store().Replicas(), r.jobPath(rundir.PartsFolder, stage)
 	here, err := replicas.Store(where)
 	if err != nil {
@@ -194,7 +194,9 @@ func (r *replicated) proposeIdentity(s *session, data *rundata.Data) ([]byte, er
 }
 
 // openLedger checks for no rollback: a follower's ledger may be behind for a moment.
-func (r *replicated) openLedger(ctx context.Context, p *prepared, o coordinator.Options) (*coordinator.Coordinator, error) {
+func (r *replicated) openLedger(
+	ctx context.Context, p *prepared, o coordinator.Options,
+) (*coordinator.Coordinator, error) {
 	o.Store = r.replica.Store()
 	c, err := coordinator.Open(ctx, o)
 	if err != nil {

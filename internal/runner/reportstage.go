@@ -16,7 +16,9 @@ import (
 )
 
 // reportStage writes the statement, the report and the rest of share/. With its mark the run is complete.
-func reportStage(ctx context.Context, p *prepared, workers *workerPool, s *samples, e evaluation) (*results.Report, error) {
+func reportStage(
+	ctx context.Context, p *prepared, workers *workerPool, s *samples, e evaluation,
+) (*results.Report, error) {
 	var written *results.Report
 	err := p.once(ctx, rundir.StageReport, workers, func(ctx context.Context, d *dispatcher) (err error) {
 		written, err = writeReport(ctx, p, d, s, e)

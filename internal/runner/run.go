@@ -191,7 +191,9 @@ func runStages(outer context.Context, s *session) (_ *results.Report, err error)
 }
 
 // once carries out a stage that is not done yet, on one machine, and marks it.
-func (s *session) once(ctx context.Context, stage string, workers *workerPool, do func(context.Context, *dispatcher) error) error {
+func (s *session) once(
+	ctx context.Context, stage string, workers *workerPool, do func(context.Context, *dispatcher) error,
+) error {
 	s.obs.end() // a follower begins no stage while it waits
 	return s.exec.once(ctx, s.folder, stage, func(ctx context.Context, partial *parts.Store) error {
 		if err := do(ctx, &dispatcher{workers, partial, s.folder, s.obs}); err != nil {

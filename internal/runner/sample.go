@@ -79,7 +79,9 @@ func samplingClock(p *prepared, workers *workerPool) (stop func()) {
 }
 
 // writeSamples draws the run's own images, shows them as they come, and writes them into share/.
-func writeSamples(ctx context.Context, p *prepared, d *dispatcher, o imageOrder) (_ dataset.Dataset, resumed bool, _ error) {
+func writeSamples(
+	ctx context.Context, p *prepared, d *dispatcher, o imageOrder,
+) (_ dataset.Dataset, resumed bool, _ error) {
 	m, preview := o.model, p.folder.Path(parts.PreviewFile)
 	o.title = "synthetic images"
 	o.onPart = parts.Preview(m.Generator, preview, p.opts.Drawn, p.obs)

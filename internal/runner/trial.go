@@ -12,7 +12,8 @@ import (
 )
 
 // tune carries sample.tune out, and replaces it in the adapter's recipe by what it chose. It is part of the
-// sampling stage, so a successor finds the batches among the partial results, and followers get the adapter with the images.
+// sampling stage, so a successor finds the batches among the partial results, and followers get the adapter
+// with the images.
 func tune(ctx context.Context, p *prepared, d *dispatcher, m *model) (*model, error) {
 	judge, ok := sampler.First[sampler.Judge](m.Generator)
 	if !ok || !m.recipe.Sample.Tune {
@@ -58,7 +59,8 @@ func withSetting(recipe results.Recipe, s trial.Setting) results.Recipe {
 // reportTrial adds the choice to the section of the guide, whose statistics made it.
 func reportTrial(p *prepared, m *model, report *results.Report) {
 	if guide := report.Phases["guide"]; guide != nil && p.Spec.Sample.Tune {
-		guide.Summary += fmt.Sprintf(" Trials of %d images against these statistics, which cost no ε, chose a guidance of %.3g and a noise of %.3g, where the config allows %g and %g.",
+		guide.Summary += fmt.Sprintf(" Trials of %d images against these statistics, which cost no ε, chose a "+
+			"guidance of %.3g and a noise of %.3g, where the config allows %g and %g.",
 			sampler.TrialImages(p.Spec.Sample), m.recipe.Sample.Guidance, m.recipe.Mixture.Noise, p.Spec.Sample.Guidance, p.Spec.Mixture.Noise)
 	}
 }

@@ -136,7 +136,9 @@ type dispatcher struct {
 
 // withFleet gives a phase's parameters to the workers, and calls work. If other workers take over
 // meanwhile, it calls work again with those.
-func (d *dispatcher) withFleet(ctx context.Context, phase string, parameters []byte, work func(fleet.Measured) error) error {
+func (d *dispatcher) withFleet(
+	ctx context.Context, phase string, parameters []byte, work func(fleet.Measured) error,
+) error {
 	started, err := d.workers.start(ctx)
 	if err != nil {
 		return err

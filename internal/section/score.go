@@ -14,11 +14,13 @@ type Score struct {
 	Right float64 `json:"right"` // noise included, but at least 0
 	Wrong float64 `json:"wrong"`
 	Noise float64 `json:"noise"` // the standard deviation of each
-	// Accuracy is Right over both, within 0 to 1, and Error its standard deviation by the noise
-	// alone. Both are absent where the number of units does not stand clear of the noise.
-	Accuracy *float64 `json:"accuracy,omitempty"`
-	Error    float64  `json:"error,omitempty"`
-	// WithSampling says that all errors here also include that of a small test set, as with score.parallel.
+	// Accuracy is Right over both, within 0 to 1, and Error its standard deviation.
+	// Both are absent where the number of units does not stand clear of the noise.
+	Accuracy *float64  `json:"accuracy,omitempty"`
+	Error    float64   `json:"error,omitempty"`
+	Interval *Interval `json:"interval,omitempty"` // of Accuracy
+	// WithSampling says that all errors here include that of sampling the test set, and that there are
+	// intervals. A stored report may have only the errors of the noise.
 	WithSampling bool `json:"errors_include_sampling,omitempty"`
 	// Sites is the number of sites whose units were counted together, in a joint run with one score.
 	Sites int `json:"sites,omitempty"`
@@ -31,9 +33,10 @@ type Score struct {
 // ScoreByClass is what follows from the noisy counts of each class.
 type ScoreByClass struct {
 	// BalancedAccuracy is the mean recall of the measured classes, absent if these are fewer than
-	// two. Error is its standard deviation by the noise alone.
-	BalancedAccuracy *float64 `json:"balanced_accuracy,omitempty"`
-	Error            float64  `json:"error,omitempty"`
+	// two. Error is its standard deviation.
+	BalancedAccuracy *float64  `json:"balanced_accuracy,omitempty"`
+	Error            float64   `json:"error,omitempty"`
+	Interval         *Interval `json:"interval,omitempty"`
 	// Measured is the number of classes whose size stands clear of the noise.
 	Measured int `json:"measured_classes"`
 	// Majority is the largest measured class, and MajorityAccuracy the accuracy of always answering it.
@@ -45,10 +48,24 @@ type ScoreByClass struct {
 
 // NoisyRecall is one class's part of a Score.
 type NoisyRecall struct {
-	Name   string   `json:"name"`
-	Units  float64  `json:"units"`            // noise included, but at least 0
-	Recall *float64 `json:"recall,omitempty"` // absent unless the class is measured
-	Error  float64  `json:"error,omitempty"`
+	Name     string    `json:"name"`
+	Units    float64   `json:"units"`            // noise included, but at least 0
+	Recall   *float64  `json:"recall,omitempty"` // absent unless the class is measured
+	Error    float64   `json:"error,omitempty"`
+	Interval *Interval `json:"interval,omitempty"`
+}
+
+// Interval holds the accuracy on all images like the tested ones with a probability of 99 %. It allows for the
+// privacy noise and for the sampling of the test set. At this level it also holds the accuracy on another test
+// set of the same size more than nine times in ten.
+type Interval [2]float64
+
+// IntervalZ is the quantile of the normal distribution for an Interval.
+const IntervalZ = 2.576
+
+// String is the interval in whole percent, rounded outward.
+func (i Interval) String() string {
+	return fmt.Sprintf("%.0f to %.0f %%", math.Floor(100*i[0]), math.Ceil(100*i[1]))
 }
 
 // leastUnits is how many standard deviations of its noise the released number of units must be.
@@ -67,7 +84,11 @@ func NewScore(right, wrong, noise float64) *Score {
 	return s
 }
 
-func withError(share, deviation float64) string {
+// withError writes a share with its interval or, in a stored report without one, its standard deviation.
+func withError(share, deviation float64, interval *Interval) string {
+	if interval != nil {
+		return fmt.Sprintf("%s (%s)", Percent(share), interval)
+	}
 	return fmt.Sprintf("%s ± %.1f", Percent(share), 100*deviation)
 }
 
@@ -76,7 +97,7 @@ func (c NoisyRecall) Sentence() string {
 	if c.Recall == nil {
 		return "too few units for the noise"
 	}
-	return withError(*c.Recall, c.Error)
+	return withError(*c.Recall, c.Error, c.Interval)
 }
 
 // Balanced reports whether the score has a balanced accuracy.
@@ -91,6 +112,7 @@ func (s *Score) Sentence() string {
 	if c.Measured < len(c.Classes) {
 		over = fmt.Sprintf(", over only %d of %d classes", c.Measured, len(c.Classes))
 	}
+<<<<<<< HEAD
 	return fmt.Sprintf("balanced accuracy %s %s%s; a constant answer gives %.3g %%",
 		withError(*c.BalancedAccuracy, c.Error), s.source(), over, 100/float64(c.Measured))
 }
@@ -101,6 +123,9 @@ func (s *Score) source() string {
 		return fmt.Sprintf("by a noisy count at %d sites", s.Sites)
 	}
 	return "by a noisy count"
+=======
+	return fmt.Sprintf("balanced accuracy %s by a noisy count%s; a constant answer gives %.3g %%", withError(*c.BalancedAccuracy, c.Error, c.Interval), over, 100/float64(c.Measured))
+>>>>>>> a6ca90a3 (Give the score intervals, and the report one ε)
 }
 
 // AccuracySentence is the plain accuracy beside that of the best constant answer.
@@ -108,7 +133,11 @@ func (s *Score) AccuracySentence() string {
 	if s.Accuracy == nil {
 		return "too few held-out units for the noise of their count"
 	}
+<<<<<<< HEAD
 	text := "accuracy " + withError(*s.Accuracy, s.Error) + " " + s.source()
+=======
+	text := "accuracy " + withError(*s.Accuracy, s.Error, s.Interval) + " by a noisy count"
+>>>>>>> a6ca90a3 (Give the score intervals, and the report one ε)
 	if c := s.ByClass; c != nil && c.MajorityAccuracy != nil {
 		return text + "; " + majoritySentence(c.Majority, *c.MajorityAccuracy)
 	}

@@ -38,8 +38,7 @@ func Style() template.CSS { return template.CSS(style) }
 
 var pageTemplate = template.Must(template.New(PageFile).Funcs(template.FuncMap{
 	"style":   Style,
-	"up":      privacy.Up,
-	"upTo":    privacy.UpTo,
+	"epsilon": func(epsilon float64) string { return privacy.UpTo(2, epsilon) },
 	"power":   Power,
 	"rate":    terminal.Rate,
 	"percent": section.Percent,
@@ -70,12 +69,12 @@ func Power(x float64) string {
 // of its own.
 type page struct {
 	*Report
-	Statement        *privacy.Statement // nil in test mode
-	Samples, Picture template.URL       // of pictures, "" without
-	Preview          bool               // Samples stands for a file that is too large for the page
-	Loss             template.HTML      // the curve, drawn here; "" without
-	Rows             []pageRow          // data declared public
-	Details          []pageScores
+	Statement *privacy.Statement // nil in test mode
+	Samples   template.URL       // "" without
+	Preview   bool               // Samples stands for a file that is too large for the page
+	Loss      template.HTML      // the curve, drawn here; "" without
+	Rows      []pageRow          // data declared public
+	Details   []pageScores
 }
 
 // LossChart shows the losses that steps have released, and how they go on the whole.
@@ -109,7 +108,7 @@ const mostInline = 1 << 20
 func (r *Report) HTML(statement *privacy.Statement, pictures map[string][]byte) ([]byte, error) {
 	p := page{
 		Report: r, Statement: statement, Rows: r.rows(),
-		Samples: inline(pictures[SamplesFile]), Picture: inline(pictures[CurveFile]),
+		Samples: inline(pictures[SamplesFile]),
 	}
 	if samples := pictures[SamplesFile]; len(samples) > mostInline {
 		preview, err := images.Preview(samples)

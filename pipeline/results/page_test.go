@@ -5,6 +5,8 @@ import (
 	"encoding/xml"
 	"errors"
 	"io"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -98,12 +100,13 @@ func TestPageHoldsWhatNamesSayAndNothingThatTheyDo(t *testing.T) {
 	for _, public := range []bool{false, true} {
 		r, s := hostileReport(t, public)
 		r.Gallery = NewGallery(noiseOf(t, len(hostile), 4, hostile), 1)
-		want := len(hostile) + 2 // the samples, and the curve or the confusion matrix
-		if public {              // the page draws the curve by itself
+		want := len(hostile) + 1 // the samples
+		if public {
+			want++ // the confusion matrix
 			line := charts.Curve{X: []float64{1, 2}, Y: []float64{1, 0}}
 			r.Loss = LossChart(line, line)
 		}
-		pictures := map[string][]byte{SamplesFile: []byte("PNG of samples"), ConfusionFile: []byte("PNG of a matrix"), CurveFile: []byte("PNG of a curve")}
+		pictures := map[string][]byte{SamplesFile: []byte("PNG of samples"), ConfusionFile: []byte("PNG of a matrix")}
 		content, err := r.HTML(s, pictures)
 		if err != nil {
 			t.Fatal(err)
@@ -147,6 +150,21 @@ func TestPageListsTheAssumptionOnTheEncoder(t *testing.T) {
 	s.Describe("", assumption)
 	if content, err := r.HTML(s, nil); err != nil || !strings.Contains(string(content), assumption) || !strings.Contains(s.InShort(), assumption) {
 		t.Errorf("%v\n%s", err, content)
+	}
+}
+
+func TestThePageShowsOneEpsilon(t *testing.T) {
+	r, s := hostileReport(t, false)
+	r.Parts = []Part{{"mixture", 4.41}, {"finetune", 6.63}}
+	s.EpsilonGranted = 8.1234
+	content, err := r.HTML(s, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, text := elements(t, content)
+	shown := regexp.MustCompile(`ε = [\d.]*\d`).FindAllString(text, -1)
+	if !slices.Equal(slices.Compact(shown), []string{"ε = 8.13"}) || regexp.MustCompile(`4\.41|6\.63|7\.5|8\.2`).MatchString(text[strings.Index(text, "ε = "):]) {
+		t.Errorf("the page says\n%s", text)
 	}
 }
 

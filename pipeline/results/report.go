@@ -108,7 +108,7 @@ type Report struct {
 	// and was evaluated, as YAML.
 	Settings string `json:"settings"`
 
-	// Loss is the training's curve for the page, which else shows the picture of it.
+	// Loss is the training's curve for the page. It is empty if the losses are only noise.
 	Loss charts.Chart `json:"-"`
 	// Gallery is the page's synthetic images.
 	Gallery *Gallery `json:"-"`
@@ -118,14 +118,6 @@ type Report struct {
 type Part struct {
 	Name         string  `json:"name"`
 	EpsilonAlone float64 `json:"epsilon_alone"`
-}
-
-// SumOfParts is what the phases would cost if their ε added up.
-func (r *Report) SumOfParts() (sum float64) {
-	for _, p := range r.Parts {
-		sum += p.EpsilonAlone
-	}
-	return sum
 }
 
 // ShortPhase is a phase whose run was closed, or whose charges were used up by crashes or a restore.

@@ -22,7 +22,7 @@ class Notebook(Case):
         with mock.patch.dict(os.environ, XDG_STATE_HOME=str(self.work / "state")):
             nbclient.execute(notebook, cwd=str(self.work), timeout=600)
         shown = str([cell.get("outputs") for cell in notebook.cells])
-        for text in "real images of each class", "samples of each class", "% ± ", "100%", "runs=1":
+        for text in "real images of each class", "samples of each class", "% to ", "100%", "runs=1":
             self.assertIn(text, shown)
         # Guessing gives 10 %, and a working run more than 80 %.
         self.assertGreater(int(re.findall(r"(\d+)% of real digits", shown)[0]), 40)

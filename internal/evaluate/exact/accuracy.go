@@ -75,7 +75,8 @@ func Measure(ctx context.Context, spec *config.RunSpec, opts Options, obs watch.
 	if len(r.Attributes) > 0 {
 		a.Labels = &labels
 		rows := dataset.AttributesOf(images.Dataset)
-		labels, err = Labels(ctx, r.Plan, filepath.Join(opts.Out, "share"), images, func(i int) attributes.Row { return rows(images.IDs[i]) })
+		row := func(i int) attributes.Row { return rows(images.IDs[i]) }
+		labels, err = Labels(ctx, r.Plan, filepath.Join(opts.Out, "share"), images, row)
 		if err != nil {
 			return nil, err
 		}

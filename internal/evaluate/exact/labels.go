@@ -19,7 +19,9 @@ import (
 )
 
 // Labels tests the probe of a share/ without noise.
-func Labels(ctx context.Context, r *runplan.Plan, share string, images dataset.Dataset, row func(int) attributes.Row) (results.Labels, error) {
+func Labels(
+	ctx context.Context, r *runplan.Plan, share string, images dataset.Dataset, row func(int) attributes.Row,
+) (results.Labels, error) {
 	file, err := os.ReadFile(filepath.Join(share, labelprobe.File))
 	if err != nil {
 		return nil, err

@@ -35,7 +35,9 @@ const nearestNotice = "The page shows real images, and these figures are exact a
 
 // FindNearest writes private/nearest.html for the finished run of this config in opts.Out. samples is
 // a folder of `dploda sample`, or "" for the run's own images. It charges nothing, and leaves share/ as it is.
-func FindNearest(ctx context.Context, spec *config.RunSpec, opts Options, samples string, obs watch.Observer) (*Nearest, error) {
+func FindNearest(
+	ctx context.Context, spec *config.RunSpec, opts Options, samples string, obs watch.Observer,
+) (*Nearest, error) {
 	r, err := finishedRun(spec, opts, obs)
 	if err != nil {
 		return nil, err

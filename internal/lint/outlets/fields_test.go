@@ -607,6 +607,7 @@ var fields = map[string]map[string]string{
 		"Error float64": "of released counts, or of images declared public",
 	},
 	"internal/section.ScoreByClass": {
+		"Interval *Interval":        released,
 		"BalancedAccuracy *float64": released,
 		"Error float64":             released,
 		"Measured int":              released,
@@ -616,12 +617,14 @@ var fields = map[string]map[string]string{
 		"Classes []NoisyRecall":     "a results.NoisyRecall each",
 	},
 	"internal/section.NoisyRecall": {
-		"Name string":     setting,
-		"Units float64":   released,
-		"Recall *float64": released,
-		"Error float64":   released,
+		"Interval *Interval": released,
+		"Name string":        setting,
+		"Units float64":      released,
+		"Recall *float64":    released,
+		"Error float64":      released,
 	},
 	"internal/section.Score": {
+		"Interval *Interval":    released,
 		"ByClass *ScoreByClass": "a results.ScoreByClass",
 		"Right float64":         released,
 		"Wrong float64":         released,

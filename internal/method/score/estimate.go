@@ -76,29 +76,54 @@ func byClass(classes []counts, names []string, total float64, variance func(weig
 	return s
 }
 
-// addSampling widens the errors of a score on few units with little noise, which would otherwise look exact.
+func square(x float64) float64 { return x * x }
+
+// A share is an accuracy on some units.
+type share struct{ value, units float64 }
+
+// addSampling adds the error of sampling the test set to those of the noise, and sets the intervals.
 func addSampling(s *section.Score) {
-	// widen returns the variance of the share's posterior under a uniform prior.
-	widen := func(deviation, share *float64, units float64) (variance float64) {
-		if share != nil {
-			mean := (*share*units + 1) / (units + 2)
-			variance = mean * (1 - mean) / (units + 3)
-			*deviation = math.Sqrt(square(*deviation) + variance)
-		}
-		return variance
-	}
 	s.WithSampling = true
-	widen(&s.Error, s.Accuracy, s.Right+s.Wrong)
+	if s.Accuracy != nil {
+		s.Error, s.Interval = uncertainty(s.Error, share{*s.Accuracy, s.Right + s.Wrong})
+	}
 	if s.ByClass == nil {
 		return
 	}
-	var sum float64
-	for k, c := range s.ByClass.Classes {
-		sum += widen(&s.ByClass.Classes[k].Error, c.Recall, c.Units)
+	var recalls []share
+	for k := range s.ByClass.Classes {
+		if c := &s.ByClass.Classes[k]; c.Recall != nil {
+			recall := share{*c.Recall, c.Units}
+			c.Error, c.Interval = uncertainty(c.Error, recall)
+			recalls = append(recalls, recall)
+		}
 	}
 	if s.Balanced() {
-		s.ByClass.Error = math.Hypot(s.ByClass.Error, math.Sqrt(sum)/float64(s.ByClass.Measured))
+		s.ByClass.Error, s.ByClass.Interval = uncertainty(s.ByClass.Error, recalls...)
 	}
 }
 
-func square(x float64) float64 { return x * x }
+// uncertainty returns the standard error and the interval of the mean of m shares, given the standard deviation
+// of its noise. The error has each share's posterior variance under a uniform prior. The interval is that of
+// Agresti and Coull, with its z² added units divided among the shares:
+//
+//	ñ = n + z²/m,  p̃ = (n·p + z²/2m) / ñ
+//	mean(p̃) ± z · √(noise² + Σ p̃(1−p̃)/ñ / m²)
+func uncertainty(noise float64, shares ...share) (float64, *section.Interval) {
+	const z = section.IntervalZ
+	m := float64(len(shares))
+	var mean, centre, posterior, adjusted float64
+	for _, s := range shares {
+		mean += s.value / m
+		p := (s.value*s.units + 1) / (s.units + 2)
+		posterior += p * (1 - p) / (s.units + 3) / (m * m)
+
+		n := s.units + z*z/m
+		p = (s.value*s.units + z*z/(2*m)) / n
+		centre += p / m
+		adjusted += p * (1 - p) / n / (m * m)
+	}
+	half := z * math.Sqrt(square(noise)+adjusted)
+	interval := section.Interval{max(0, min(mean, centre-half)), min(1, max(mean, centre+half))}
+	return math.Sqrt(square(noise) + posterior), &interval
+}

@@ -95,3 +95,69 @@ func TestErrorsWithoutNoiseAreBinomial(t *testing.T) {
 		}
 	}
 }
+
+// tested draws how many units of each class a classifier with these recalls gets right and wrong.
+func tested(random *rand.Rand, units []int, recalls []float64) (classes []counts, accuracy, balanced float64) {
+	var all float64
+	for k, n := range units {
+		var c counts
+		for range n {
+			if random.Float64() < recalls[k] {
+				c[right]++
+			} else {
+				c[wrong]++
+			}
+		}
+		classes = append(classes, c)
+		accuracy += c[right]
+		all += float64(n)
+		balanced += c[right] / float64(n*len(units))
+	}
+	return classes, accuracy / all, balanced
+}
+
+// The intervals hold the accuracy on another test set that is as large, at least nine times in ten. One standard
+// error does not, nor does the noise alone.
+// The least coverage is 92 %, three standard errors above the bound.
+func TestIntervalsCoverAnotherTestSet(t *testing.T) {
+	random := rand.New(rand.NewPCG(5, 6))
+	for name, c := range map[string]struct {
+		units   []int
+		recalls []float64
+		sigma   float64
+	}{
+		"little noise":   {[]int{60, 60}, []float64{0.7, 0.8}, 0.3},
+		"much noise":     {[]int{150, 150}, []float64{0.7, 0.8}, 10},
+		"few units":      {[]int{14, 14}, []float64{0.5, 0.9}, 0.4},
+		"nearly perfect": {[]int{50, 50}, []float64{0.99, 0.97}, 0.4},
+		"a rare class":   {[]int{400, 20}, []float64{0.95, 0.4}, 0.4},
+		"many classes":   {slices.Repeat([]int{15}, 20), slices.Repeat([]float64{0.9}, 20), 0.4},
+	} {
+		const trials = 2000
+		covered := map[string]float64{}
+		count := func(what string, i section.Interval, value float64) {
+			if i[0] <= value && value <= i[1] {
+				covered[what] += 1.0 / trials
+			}
+		}
+		for range trials {
+			classes, _, _ := tested(random, c.units, c.recalls)
+			s := released(random, c.sigma, classes...)
+			byNoise := section.IntervalZ * s.Error
+			addSampling(s)
+			other, accuracy, balanced := tested(random, c.units, c.recalls)
+			count("accuracy", *s.Interval, accuracy)
+			count("balanced", *s.ByClass.Interval, balanced)
+			count("recall", *s.ByClass.Classes[1].Interval, other[1][right]/float64(c.units[1]))
+			count("one error", section.Interval{*s.Accuracy - s.Error, *s.Accuracy + s.Error}, accuracy)
+			count("noise alone", section.Interval{*s.Accuracy - byNoise, *s.Accuracy + byNoise}, accuracy)
+		}
+		t.Logf("%s: %.3f", name, []float64{covered["accuracy"], covered["balanced"], covered["recall"]})
+		if min(covered["accuracy"], covered["balanced"], covered["recall"]) < 0.9 {
+			t.Errorf("%s: the intervals cover %v", name, covered)
+		}
+		if covered["one error"] > 0.8 || name == "little noise" && covered["noise alone"] > 0.5 {
+			t.Errorf("%s: narrower ones cover %v", name, covered)
+		}
+	}
+}

@@ -100,9 +100,7 @@ func (l *learner) score() *section.Score {
 		return nil
 	}
 	s := estimate(counts, sigma, l.run.Classes)
-	if l.mechanism.Parallel {
-		addSampling(s)
-	}
+	addSampling(s)
 	return s
 }
 

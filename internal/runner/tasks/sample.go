@@ -53,8 +53,12 @@ type SamplingOptions struct {
 
 // EncodeSampling returns the parameters from which workers make the same generator. files are those of its links,
 // by their names in share/. options is nil for a run's own images.
-func EncodeSampling(g *sampler.Generator, recipe results.Recipe, files map[string][]byte, options *SamplingOptions) ([]byte, error) {
-	from := samplingFrom{Key: g.Key[:], Public: g.Adapter == nil, Recipe: recipe, Files: files, Options: options, Trial: g.Trial}
+func EncodeSampling(
+	g *sampler.Generator, recipe results.Recipe, files map[string][]byte, options *SamplingOptions,
+) ([]byte, error) {
+	from := samplingFrom{
+		Key: g.Key[:], Public: g.Adapter == nil, Recipe: recipe, Files: files, Options: options, Trial: g.Trial,
+	}
 	if g.Adapter != nil {
 		from.Weights = floatbits.Append(nil, g.Adapter.Flat())
 	}

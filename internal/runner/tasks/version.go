@@ -14,7 +14,8 @@ import (
 // checkVersions refuses a job whose contributions would not be this worker's.
 func checkVersions(j crew.Job) error {
 	if own := ContributionVersion(j.Mechanisms, j.Contributions == unitCoinsVersion); j.Contributions != own {
-		return fmt.Errorf("this worker computes version %d of an example's contribution, and the coordinator counts on version %d: use the same dploda everywhere", own, j.Contributions)
+		return fmt.Errorf("this worker computes version %d of an example's contribution, and the coordinator counts "+
+			"on version %d: use the same dploda everywhere", own, j.Contributions)
 	}
 	return nil
 }
@@ -28,7 +29,9 @@ func followJob(r *runplan.Plan, j crew.Job) {
 const unitCoinsVersion = task.Version + 2
 
 func countsByClass(mechanisms []plan.Mechanism) bool {
-	return slices.ContainsFunc(mechanisms, func(m plan.Mechanism) bool { return m.Phase == domain.PhaseScore && m.Dim > task.ScoreDim })
+	return slices.ContainsFunc(mechanisms, func(m plan.Mechanism) bool {
+		return m.Phase == domain.PhaseScore && m.Dim > task.ScoreDim
+	})
 }
 
 // ContributionVersion returns the version that a job demands of its workers. It also tells them how units are

@@ -72,7 +72,11 @@ def score_rows(score: Score | None) -> dict[str, str]:
         rows[f"balanced {title}"] = f"{score.balanced_accuracy:.1%}, over {measured} of {len(score.recall)} classes"
     elif score.recall:
         rows[f"balanced {title}"] = "not measured: fewer than two classes had enough held-out units"
-    rows[title] = f"{score.accuracy:.1%}" + (f" ± {score.error:.1%}" if score.error else "")
+    rows[title] = f"{score.accuracy:.1%}"
+    if score.interval:
+        rows[title] += f" ({score.interval[0]:.0%} to {score.interval[1]:.0%})"
+    elif score.error:
+        rows[title] += f" ± {score.error:.1%}"
     if score.majority_accuracy is not None:
         rows["always answering the largest class"] = f"{score.majority_accuracy:.1%}"
     return rows

@@ -132,6 +132,7 @@ class Score:
     recall: dict[str, float | None] = field(default_factory=dict)
     labels: dict[str, LabelScore] = field(default_factory=dict)  # of a run with several; without a class it has no accuracy
     segmentation: DiceScore | None = None  # of a run with masks or boxes
+    interval: tuple[float, float] | None = None  # of accuracy, at 99 %, for the noise and the size of the test set
 
     @classmethod
     def from_report(cls, report: dict[str, Any]) -> "Score | None":
@@ -143,4 +144,5 @@ class Score:
         score = report["score"]
         by_class = score.get("by_class", {})
         return cls(score.get("accuracy"), score.get("error"), by_class.get("balanced_accuracy"), by_class.get("majority_accuracy"),
-                   {c["name"]: c.get("recall") for c in by_class.get("classes", [])}, labels, dice)
+                   {c["name"]: c.get("recall") for c in by_class.get("classes", [])}, labels, dice,
+                   tuple(score["interval"]) if "interval" in score else None)
