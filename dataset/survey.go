@@ -67,7 +67,7 @@ type Found struct {
 	AttributeCounts [][]int `json:"attribute_counts,omitempty"`
 	// Annotations are the masks or boxes that are read; nil: none.
 	Annotations *FoundAnnotations `json:"annotations,omitempty"`
-	// People are the signs that one person or photograph lies in several units.
+	// People are the signs that one person or photograph lies in several units, with the settings that join them.
 	People problem.List `json:"-"`
 	// Evidence is what RareLabels counts.
 	Evidence survey.Evidence `json:"-"`

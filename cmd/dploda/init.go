@@ -57,7 +57,7 @@ for stopped runs.`,
 			if warning := (&siteFlags{clusterFlags: environmentsCluster()}).aboutOtherDomains(cmd, draft.Spec.Privacy.Domain); warning != "" && !f.Public {
 				next += "\n" + warning + "\n"
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s\n%s", draft.Owner(), next)
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s\n%s", withFlags(cmd, draft.Owner(), draft.Found.People), next)
 			return err
 		},
 	}

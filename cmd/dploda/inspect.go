@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -82,8 +81,8 @@ split. A run's config may then stand in the place of DIR.`,
 			if err != nil {
 				return err
 			}
-			if facts, ok := v.(interface{ Advised() problem.List }); ok && facts.Advised() != nil {
-				text = strings.TrimSuffix(text, "\n") + flagsOf(cmd, facts.Advised()) + "\n"
+			if facts, ok := v.(interface{ Advised() problem.List }); ok {
+				text = withFlags(cmd, text, facts.Advised())
 			}
 			return f.show(cmd, v, text)
 		},

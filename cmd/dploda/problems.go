@@ -41,6 +41,11 @@ func aboutFlags(cmd *cobra.Command, err error) string {
 	return ""
 }
 
+// withFlags adds to the lines that tell of some problems one with their flags.
+func withFlags(cmd *cobra.Command, lines string, problems problem.List) string {
+	return strings.TrimSuffix(lines, "\n") + flagsOf(cmd, problems) + "\n"
+}
+
 // flagsOf returns a line with the flags that set what some problems ask for. It names init unless cmd has them all.
 func flagsOf(cmd *cobra.Command, problems problem.List) string {
 	var settings []problem.Setting

@@ -90,8 +90,9 @@ func TestDangersStopAHandWrittenConfig(t *testing.T) {
 			if code == exitOK || !strings.Contains(stderr, "As flags: "+c.ofInit) || exists(dir, "drafted.yaml") {
 				t.Errorf("init: exit code %d\n%s", code, stderr)
 			}
-			if code, _, stderr = run(t, append(draft, "--skip-checks", check)...); code != exitOK {
-				t.Errorf("init, overruled: exit code %d\n%s", code, stderr)
+			code, stdout, stderr := run(t, append(draft, "--skip-checks", check)...)
+			if code != exitOK || check == "people" && !strings.Contains(stdout, "As flags: "+c.ofInit) {
+				t.Errorf("init, overruled: exit code %d\n%s%s", code, stdout, stderr)
 			}
 		})
 	}

@@ -146,7 +146,7 @@ func (p *proposing) survey(cmd *cobra.Command, folder string, run [16]byte) (err
 
 // showSurvey tells the owner what was found in the images, and what of it the others will see.
 func (p *proposing) showSurvey(cmd *cobra.Command) error {
-	found := []byte(p.draft.Owner() + "\n")
+	found := []byte(withFlags(cmd, p.draft.Owner(), p.draft.Found.People) + "\n")
 	if p.json {
 		return disk.Replace(strings.TrimSuffix(p.ContactSheet, ".png")+".txt", found, 0o600)
 	}

@@ -27,7 +27,7 @@ func (d *draft) check(spec *config.RunSpec) (notes []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	notes, err = data.Check()
+	notes, d.found.People, err = data.Advise()
 	if refusal := new(owner.Error); errors.As(err, &refusal) {
 		refusal.Detail = strings.Join(append([]string{refusal.Detail}, look...), "\n")
 		return nil, refusal

@@ -85,6 +85,12 @@ const refusal = "the private images failed the check before the first charge, an
 // Check returns an *owner.Error, caused by a problem.List, if a run would waste its budget, protect a person less than
 // ε says or publish the names of units. For public images, and for the checks in data.skip_checks, it returns warnings.
 func (d Data) Check() (warnings []string, err error) {
+	warnings, _, err = d.Advise()
+	return warnings, err
+}
+
+// Advise is Check, and also returns the warnings that propose a value, for the command line to name its flag.
+func (d Data) Advise() (warnings []string, advised problem.List, err error) {
 	if opened, ok := d.Images.(*dataset.Opened); ok {
 		d.census = opened.Census(d.Units)
 		d.copies = opened.Copies(d.Units)
@@ -96,6 +102,9 @@ func (d Data) Check() (warnings []string, err error) {
 		for _, p := range c.find(d) {
 			if p.Minor || d.Config.Public || slices.Contains(d.Config.SkipChecks, c.name) {
 				warnings = append(warnings, "WARNING: "+p.Detail())
+				if len(p.Settings) > 0 && p.Settings[0].Value != "" {
+					advised = append(advised, p)
+				}
 				continue
 			}
 			p.Check = c.name
@@ -104,9 +113,9 @@ func (d Data) Check() (warnings []string, err error) {
 	}
 	warnings = slices.Concat(warnings, d.smallClasses(), d.absentValues(), d.aboutFiles(), d.aboutShapes())
 	if failed == nil {
-		return warnings, nil
+		return warnings, advised, nil
 	}
-	return warnings, &owner.Error{Public: refusal, Summary: failed.Error(), Detail: failed.Detail(), Cause: failed}
+	return warnings, advised, &owner.Error{Public: refusal, Summary: failed.Error(), Detail: failed.Detail(), Cause: failed}
 }
 
 func (d Data) fewUnits() *problem.Problem {

@@ -215,4 +215,4 @@ def without_given(sentence: str, given: set[str]) -> str:
 def of_init(output: str, has_units: bool, words: Sequence[str] = ()) -> list[str]:
     """Retells the remarks of `dploda init`: the indented lines of its first paragraph."""
     lines = output.replace("\r\n", "\n").split("\n\n")[0].splitlines()[1:]
-    return retell([line for line in lines if not re.match(r" *(kind |read as: |the names of the classes|the categories, whose|Look at the )", line)], has_units, words)
+    return retell([line for line in lines if not re.match(r" *(kind |As flags|read as: |the names of the classes|the categories, whose|Look at the )", line)], has_units, words)

@@ -132,7 +132,7 @@ def test_chexpert_by_study_and_by_patient():
     table("data/train.csv", "Path,Sex,Edema", [f"CheXpert-v1.0-small/{name},Male,{p % 2}.0" for name, p in names])
     for level in 0, 1, 2:
         code, said = init(48, "--label", "Edema", "--unit-folder", level, "--force")
-        assert code == 0 and ("--unit-folder 2" in said) == (level < 2) and "unit-pattern" not in said, said
+        assert (code == 0) == (level > 0) and ("--unit-folder 2" in said) == (level < 2) and "unit-pattern" not in said, said
 
 
 def test_rows_of_folders_as_a_spreadsheet_saves_them():
