@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -163,7 +162,7 @@ func (c *Coordinator) sameImages(ctx context.Context, then ledger.Admit) error {
 	if err != nil {
 		return err
 	}
-	if !slices.Equal(known, now) {
+	if !slices.Equal(tags.Images(known), tags.Images(now)) {
 		return errOtherImages(c.run)
 	}
 	return nil
@@ -178,7 +177,7 @@ func errOtherImages(run ledger.RunID) error {
 // was admitted or images attached meanwhile, they are refused with ledger.ErrStale.
 type placement struct {
 	admit ledger.Admit
-	// register opens the domain of a run on public images, unless it was opened by
+	// register opens a new cohort, or the domain of a run on public images, unless it was opened by
 	// a process that ended before Admit.
 	register *ledger.Register
 	// attach makes the images part of the domain; their tags are durable before.
@@ -195,29 +194,33 @@ func (c *Coordinator) place(ctx context.Context, a ledger.Admit) (*placement, er
 		return nil, err
 	}
 	p, view := &placement{admit: a}, trial.View()
+	if r, ok := domain.OpenCohort(view, a.Domain); ok {
+		p.register = &r
+	} else if _, known := view.Domain(a.Domain); c.opt.Run.Public && !known {
+		r := domain.RegisterPublic(a.Run, a.Budget, a.Unit, c.opt.Run.Adjacency)
+		p.register = &r
+	}
+	if p.register != nil {
+		p.register.Prev = trial.Head()
+		if err := domain.Try(trial, *p.register); err != nil {
+			return nil, err
+		}
+		view = trial.View()
+	}
 	d, known := view.Domain(a.Domain)
 	if known {
 		if err := domain.SuitsUnits(d, c.opt.Run.Adjacency, max(c.opt.Run.Declared, a.Phases[0].Nominal())); err != nil {
 			return nil, err
 		}
 	}
-	if c.opt.Run.Public && !known {
-		r := domain.RegisterPublic(a.Run, a.Budget, a.Unit, c.opt.Run.Adjacency)
-		p.register = &r
-	}
 	if err := p.findVersion(ctx, view, c); err != nil {
 		return nil, err
 	}
-	if p.register != nil {
-		p.register.Prev = trial.Head()
-		err = errors.Join(err, domain.Try(trial, *p.register))
-	}
 	if p.attach != nil {
 		p.attach.Prev = trial.Head()
-		err = errors.Join(err, domain.Try(trial, *p.attach))
-	}
-	if err != nil {
-		return nil, err
+		if err := domain.Try(trial, *p.attach); err != nil {
+			return nil, err
+		}
 	}
 	if p.admit, err = domain.TryAdmit(trial, p.admit); err != nil {
 		return nil, fmt.Errorf("the run cannot be admitted: %w", err)
@@ -244,7 +247,8 @@ func (p *placement) findVersion(ctx context.Context, view ledger.View, c *Coordi
 		return fmt.Errorf("data domain %q is of images declared public; these are private (data.public)", p.admit.Domain)
 	case !o.Run.Public && !known:
 		// Each command names its ledger: DPLODA_CLUSTER may name another one.
-		register := o.Run.Unit.Registration(p.admit.Domain)
+		first, _ := domain.SplitCohort(p.admit.Domain)
+		register := o.Run.Unit.Registration(first)
 		if o.Store != nil {
 			return fmt.Errorf("data domain %q is not registered in the cluster's ledger; register it with '%s --cluster HOST:PORT'", p.admit.Domain, register)
 		}
@@ -270,16 +274,24 @@ func (p *placement) findVersion(ctx context.Context, view ledger.View, c *Coordi
 			return err
 		}
 	}
+	names, err := o.Run.nameTags(p.store.Key())
+	if err != nil {
+		return err
+	}
+	family, _ := domain.SplitCohort(p.admit.Domain)
 	for _, d := range view.Domains {
+		first, cohort := domain.SplitCohort(d.Register.Domain)
 		for _, v := range d.Versions {
 			other, err := p.store.Read(v)
 			if err != nil {
 				return err
 			}
 			switch same := d.Register.Domain == p.admit.Domain; {
+			case !same && first == family && (tags.Share(other, like) || tags.Share(other, names)):
+				return p.store.Overlap(errOtherCohort(first, cohort), other)
 			case !same && tags.Share(other, like):
 				return p.store.Overlap(errShared(d.Register.Domain, o.Run.Public), other)
-			case v == own && !slices.Equal(other, p.sorted):
+			case v == own && !slices.Equal(tags.Images(other), tags.Images(p.sorted)):
 				return errOtherImages(p.admit.Run)
 			case v == own: // by a process that ended before Admit
 				attached = true
@@ -289,10 +301,25 @@ func (p *placement) findVersion(ctx context.Context, view ledger.View, c *Coordi
 	if o.Run.Public {
 		return nil
 	}
+	p.sorted = tags.Merge(p.sorted, names)
 	if p.admit.Version = own; !attached {
 		p.attach = &ledger.Attach{Domain: p.admit.Domain, Version: own}
 	}
 	return nil
+}
+
+// nameTags returns the tags of the names of the run's units, in ascending order.
+func (r RunIdentity) nameTags(key []byte) ([]tags.Tag, error) {
+	if r.UnitNames == nil || r.Public {
+		return nil, nil
+	}
+	names, err := r.UnitNames()
+	return tags.OfNames(key, names), err
+}
+
+func errOtherCohort(domain string, cohort int) error {
+	return fmt.Errorf("some of the units belong to cohort %d of data domain %q, and would pay twice; "+
+		"'dploda init FOLDER --name %[2]s' writes a config that leaves them out", cohort, domain)
 }
 
 func errShared(domain string, public bool) error {

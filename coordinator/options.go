@@ -45,6 +45,9 @@ type RunIdentity struct {
 	// them. It is asked once, before a run is admitted beside another domain's images; nil: only Tags
 	// are compared.
 	Likenesses func(key []byte) ([]tags.Tag, error)
+	// UnitNames returns the names that the data give to the run's units, of which only tags are kept;
+	// nil: they have none.
+	UnitNames func() ([]string, error)
 }
 
 // Options of Open. Fields without a default must be set.

@@ -39,11 +39,25 @@ type Grouping struct {
 
 // Of are the units of a data set's images. Its errors hold no text of a file, which may name
 // people, and not the number of images.
-func (g Grouping) Of(d Dataset) (*Units, error) { return g.of(rosterOf(d)) }
+func (g Grouping) Of(d Dataset) (*Units, error) {
+	o, ok := d.(*Opened)
+	if !ok || o.whole == nil {
+		return g.of(rosterOf(d))
+	}
+	u, err := g.Of(o.whole)
+	if err != nil {
+		return nil, err
+	}
+	return u.restrictedTo(o.kept), nil
+}
 
 // Names are the names of the units, one for each image, for the owner alone. A file that is a unit
 // of its own is named by its path.
 func (g Grouping) Names(o *Opened) ([]string, error) {
+	if o.whole != nil {
+		names, err := g.Names(o.whole)
+		return pick(names, o.kept), err
+	}
 	u, err := g.ofFiles(rosterOf(o))
 	if err != nil {
 		return nil, err

@@ -40,6 +40,8 @@ type Source struct {
 	// Open refuses them otherwise.
 	LeaveOut bool
 	Kept     Kept // of KindFolder
+	// Cohort is a file that lists the only images to read; "": all.
+	Cohort string
 	// Read, unless it is nil, is told how many files of KindFolder have been read, and of how many.
 	Read func(done, of int)
 }
@@ -75,6 +77,9 @@ type Opened struct {
 	tagsKey []byte
 	// again opens the images as they were before the transform; nil where there is none.
 	again func() (*originals, error)
+	// whole is the data set of which this is a cohort, or nil, and kept are its images' indices there.
+	whole *Opened
+	kept  []int
 }
 
 // originals are a data set's images before its transform, decoded when they are asked for.
@@ -115,6 +120,9 @@ func (s Source) Open(split Split) (*Opened, error) {
 	}
 	if o.transform = s.Transform; o.transform == (Transform{}) && !slices.ContainsFunc(o.flags, isRare) && s.Layout.Slices.Count == 0 {
 		o.again = nil
+	}
+	if s.Cohort != "" {
+		return o.inCohort(s.Cohort)
 	}
 	return o, nil
 }
@@ -461,6 +469,9 @@ func (o *Opened) survey(units *Units) *Found {
 }
 
 func (o *Opened) name(i int) string {
+	if o.whole != nil {
+		return o.whole.name(o.kept[i])
+	}
 	if o.Names != nil {
 		return o.Names[i]
 	}

@@ -4,18 +4,23 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
+	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/nn/vit"
+	"github.com/dploda/dploda/internal/runner/rundata"
 	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/storage/rundir"
 )
 
 func newInit() *cobra.Command {
 	var f draftFlags
+	var cohort string
 	cmd := &cobra.Command{
 		Use:   "init DIR",
 		Short: "Write a commented config for a folder of images",
@@ -30,6 +35,9 @@ the synthetic ones, and init downloads it.
 together, such as with --unit-folder. init stops where a setting would reveal a few units, and where
 a run would waste its budget.
 
+If the folder has grown since earlier runs, the config reads only the units that none has charged. They
+are a new cohort of the data domain, with the whole budget.
+
 Beside NAME.yaml it writes NAME.private.png, real images as the run will see them: look at it, and
 do not share it. Where tables or archives do not give the images' exact paths, it lists the files in
 NAME.manifest.private.csv. 'dploda init NAME.yaml' renews only that list, and keeps the earlier one
@@ -42,11 +50,21 @@ for stopped runs.`,
 			if err := f.check(cmd); err != nil {
 				return err
 			}
+			site := &siteFlags{clusterFlags: environmentsCluster()}
+			if f.State != "" {
+				f.Known.Kept = rundata.KeptIn(f.State)
+			}
+			if len(site.addresses) == 0 {
+				site.state = f.State
+			}
+			if err := f.useLedger(cmd, site, cohort); err != nil {
+				return err
+			}
 			draft, err := f.newDraft(cmd, args[0])
 			if err != nil {
 				return err
 			}
-			ahead, err := forecast.New(cmd.Context(), draft.Spec, forecast.Options{Epsilons: []float64{f.Epsilon}})
+			ahead, err := forecast.New(cmd.Context(), draft.Spec, forecast.Options{Epsilons: []float64{f.Epsilon}, State: f.State})
 			if err != nil {
 				return err
 			}
@@ -54,7 +72,7 @@ for stopped runs.`,
 				return err
 			}
 			next := nextSteps(cmd, draft, ahead.Rows[0], f.out)
-			if warning := (&siteFlags{clusterFlags: environmentsCluster()}).aboutOtherDomains(cmd, draft.Spec.Privacy.Domain); warning != "" && !f.Public {
+			if warning := site.aboutOtherDomains(cmd, draft.Spec.Privacy.Domain); warning != "" && !f.Public {
 				next += "\n" + warning + "\n"
 			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s\n%s", withFlags(cmd, draft.Owner(), draft.Found.People), next)
@@ -64,9 +82,34 @@ for stopped runs.`,
 	f.register(cmd)
 	f.registerMethod(cmd)
 	cmd.Flags().BoolVar(&f.Public, "public", false, "declare the images public: anybody may see them")
-	cacheFlag(cmd.Flags(), f.Known)
+	cmd.Flags().StringVar(&cohort, "cohort", "", "the data domain's cohort to read: a number, or all for every unit "+
+		"of the folder in the first (default: a new one if the folder has grown)")
+	cmd.Flags().StringVar(&f.State, "state", "", "the site's state folder, whose ledger has the earlier runs; "+
+		"if it is given, decoded images are cached there for the run (default $XDG_STATE_HOME/dploda)")
 	watchRepeats(cmd)
 	return cmd
+}
+
+// useLedger lets the draft see the data domain's earlier runs, unless --cohort is all.
+func (f *draftFlags) useLedger(cmd *cobra.Command, site *siteFlags, cohort string) (err error) {
+	if cohort == "all" {
+		return nil
+	}
+	if cohort != "" {
+		if f.Cohort, err = strconv.Atoi(cohort); err != nil || f.Cohort < 1 || f.Cohort > 9999 || f.Public {
+			return terminal.Usage(fmt.Errorf("--cohort is for private images, and must be all or 1 to 9999, not %q", cohort))
+		}
+	}
+	events, _, err := site.readLedger(cmd)
+	if err != nil && f.Cohort == 0 { // there is none, or the forecast says what is wrong with it
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	view, err := ledger.Verify(events)
+	f.Ledger = &view
+	return err
 }
 
 // useRunsDevice makes init time the device that a run would take. A config may be

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
 )
 
@@ -20,12 +21,13 @@ func (f *siteFlags) aboutOtherDomains(cmd *cobra.Command, name string) string {
 	if err != nil {
 		return ""
 	}
+	first, _ := domain.SplitCohort(name)
 	var others []string
 	for _, d := range view.Domains {
 		switch {
-		case d.Register.Domain == name && len(d.Versions) > 0:
+		case d.Register.Domain == first && len(d.Versions) > 0:
 			return ""
-		case d.Register.Domain != name && !d.Register.Public:
+		case d.Register.Domain != first && !d.Register.Public:
 			others = append(others, d.Register.Domain)
 		}
 	}

@@ -67,6 +67,7 @@ func newSample() *cobra.Command {
 	var guidance, eta float64
 	var seed uint64
 	var counts []string
+	var runs *runsFlag
 	var shard, pageAddress string
 	cmd := &cobra.Command{
 		Use:   "sample --run RUN --out DIR",
@@ -81,6 +82,7 @@ or formats. Meanwhile DIR/preview.png shows the first ones.
 
   dploda sample --run run/mnist --n 60000 --out mnist60k
   dploda sample --run share --base BASE --classes 3,8 --seed 2 --out others
+  dploda sample --run spring/share --run autumn/share --out both
   dploda sample --run share --where sex=female --where Effusion=1 --out rare
   dploda sample --run share --where tumour=1 --format coco,yolo --out tumours
   dploda sample --run share --n 60000 --shard $SLURM_ARRAY_TASK_ID/32 --out mnist60k`,
@@ -100,6 +102,12 @@ or formats. Meanwhile DIR/preview.png shows the first ones.
 			if opts.Counts, err = parseCounts(counts); err != nil {
 				return err
 			}
+			if len(runs.all) > 1 {
+				opts.Shard = given(cmd, "shard", new(sampling.Shard)) // which a pool refuses
+				return f.fromModels(cmd, runs.all, opts.Files, opts.Out, func(all []sampling.SharedFiles, obs watch.Observer) (summarized, error) {
+					return sampling.SamplePool(cmd.Context(), all, opts, obs)
+				})
+			}
 			if f.onCluster(cmd) {
 				return f.sample(cmd, &opts)
 			}
@@ -113,6 +121,7 @@ or formats. Meanwhile DIR/preview.png shows the first ones.
 	}
 	f.register(cmd)
 	sharedFlags(cmd, &opts.Files)
+	runs = repeatRun(cmd)
 	flags := cmd.Flags()
 	flags.StringVar(&opts.Out, "out", "", "folder for the images (required)")
 	flags.IntVar(&images, "n", 0, "number of images (default the run's sample.images)")

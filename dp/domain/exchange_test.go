@@ -99,10 +99,10 @@ func TestWhatIsUnspentStaysUsable(t *testing.T) {
 		{"early", few, false, 0.84, 7.8, 8},
 		{"halfway", few, false, 4.4, 6, 6.4},
 		{"stored", few, true, 0.84, 7.8, 8},
-		{"sampled, early", many, false, 0.84, 7, 8},
-		{"sampled, halfway", many, false, 4.4, 5, 6.5},
-		{"DP-LoDA, early", loda, false, 0.84, 7, 8},
-		{"DP-LoDA, halfway", loda, false, 4.4, 5, 7},
+		{"sampled, early", many, false, 0.84, 7.8, 8},
+		{"sampled, halfway", many, false, 4.4, 5.1, 6.5},
+		{"DP-LoDA, early", loda, false, 0.84, 7.9, 8},
+		{"DP-LoDA, halfway", loda, false, 4.4, 5.7, 7},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.run[0].q < 1 && c.spent > 1 {

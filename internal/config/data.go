@@ -71,6 +71,9 @@ type Data struct {
 	// Manifest names the private file in which init has resolved the keys above and the table of units: each image's exact
 	// path, class, unit and split. A run reads these lines alone, and refuses them if they are out of date.
 	Manifest string `yaml:"manifest,omitempty"`
+	// Cohort names the private file in which init has listed the only images to read: those of the units
+	// that belong to no other cohort of the data domain.
+	Cohort string `yaml:"cohort,omitempty"`
 
 	Transform Transform `yaml:"transform,omitempty"`
 	// Unusable says what becomes of image files that cannot be used: refuse, as without it, or
@@ -391,6 +394,8 @@ func (d *Data) checkLayout(c *checker) {
 	}
 	d.Slices.check(c, files)
 	c.require("data.table", files || !table, "is for kind folder, not %s", d.Kind)
+	c.require("data.cohort", d.Cohort == "" || strings.HasSuffix(d.Cohort, ManifestEnding) && !d.Drawn(),
+		"is for images in files, and must end with %s", ManifestEnding)
 	c.require("data.manifest", files || d.Manifest == "", "is for kind folder, not %s", d.Kind)
 	c.require("data.manifest", d.Manifest == "" || strings.HasSuffix(d.Manifest, ManifestEnding), "must end with %s, so that it is never taken for data", ManifestEnding)
 	c.require("data.paths", files || d.Paths == "", "is for kind folder, not %s", d.Kind)

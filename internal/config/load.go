@@ -56,16 +56,18 @@ func load[S any](path string, parse func(string, []byte, Lookup) (*S, error), da
 	return spec, err
 }
 
-// PlaceBeside notes the folder of the config file. A manifest there gets its whole path, by which
+// PlaceBeside notes the folder of the config file. A manifest or cohort there gets its whole path, by which
 // workers and coordinators find it, and which no file in the working directory can shadow.
 func (d *Data) PlaceBeside(folder string) {
 	d.Beside = folder
-	if d.Manifest == "" || filepath.IsAbs(d.Manifest) {
-		return
-	}
-	whole, err := filepath.Abs(filepath.Join(folder, d.Manifest))
-	if _, missing := os.Stat(whole); err == nil && missing == nil {
-		d.Manifest = whole
+	for _, list := range []*string{&d.Manifest, &d.Cohort} {
+		if *list == "" || filepath.IsAbs(*list) {
+			continue
+		}
+		whole, err := filepath.Abs(filepath.Join(folder, *list))
+		if _, missing := os.Stat(whole); err == nil && missing == nil {
+			*list = whole
+		}
 	}
 }
 

@@ -46,6 +46,7 @@ func (r *RunSpec) Hash() string {
 	return hash(r.text(func(r RunSpec) RunSpec {
 		r.Workers, r.CheckpointEvery, r.Data.SkipChecks = Workers{}, 0, nil
 		r.Base, r.Data.Folder, r.Data.Units, r.Data.Manifest, r.Evaluate.Features = "", "", "", "", ""
+		r.Data.Cohort = ""
 		r.NameEncoder(elsewhere)
 		r.Sites = r.Sites.hashed()
 		return r

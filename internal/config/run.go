@@ -352,7 +352,7 @@ func (r *RunSpec) checkDomain(c *checker) {
 	}
 	c.require("privacy.domain", r.Privacy.Domain != "",
 		"must be given for private images: the data domain to which the run is charged; register one with 'dploda domain register NAME --epsilon E --delta D'")
-	c.name("privacy.domain", r.Privacy.Domain)
+	c.name("privacy.domain", laterCohort.ReplaceAllString(r.Privacy.Domain, ""))
 }
 
 func (p Privacy) check(c *checker, d Data) {

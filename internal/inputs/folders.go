@@ -93,7 +93,8 @@ func (f Folders) Relocate(folder, domain string, public bool) (string, error) {
 
 // Of returns the folder of a domain's images; that of the job where nothing else is said.
 func (f Folders) Of(domain, job string) string {
-	for _, name := range []string{domain, ""} {
+	first, _, _ := strings.Cut(domain, "@") // of its cohorts
+	for _, name := range []string{domain, first, ""} {
 		if folder := f[name]; folder != "" {
 			return folder
 		}

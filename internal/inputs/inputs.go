@@ -98,6 +98,7 @@ func Source(d config.Data, folder string) dataset.Source {
 			Archives: d.Archives, Split: layout.Split(d.Split), Table: layout.Table(d.Table), Join: joins, Paths: d.Paths, Ignore: d.Ignore, FollowLinks: d.Links == config.LinksFollow,
 			Slices: codec.Slices(d.Slices), SkipDICOM: d.SkipDICOM, Manifest: ManifestFile(d, folder), Attributes: d.Attributes,
 		},
+		Cohort:    findPrivate(d.Cohort, d.Beside, folder),
 		Transform: transform(d.Transform), LeaveOut: d.Unusable == config.FilesLeaveOut || d.Corrupt == config.FilesLeaveOut,
 	}
 }

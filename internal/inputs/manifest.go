@@ -9,11 +9,16 @@ import (
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 
-// ManifestFile is where the manifest of a config lies, "" if it has none: where the config says or
-// else, as on a cluster's machines, under the same name with the images in a folder. One that is
-// nowhere belongs beside the config.
+// ManifestFile is where the manifest of a config lies, "" if it has none.
 func ManifestFile(d config.Data, folder string) string {
-	named := disk.Find(d.Manifest, d.Beside)
+	return findPrivate(d.Manifest, d.Beside, folder)
+}
+
+// findPrivate returns where a private list of images lies: where the config says or else, as on a
+// cluster's machines, under the same name with the images in a folder. One that is nowhere belongs
+// beside the config.
+func findPrivate(name, beside, folder string) string {
+	named := disk.Find(name, beside)
 	if named == "" || disk.Exists(named) {
 		return named
 	}
@@ -26,7 +31,7 @@ func ManifestFile(d config.Data, folder string) string {
 	if filepath.IsAbs(named) {
 		return named
 	}
-	return disk.Join(d.Beside, named)
+	return disk.Join(beside, named)
 }
 
 // requireManifest's error is for anybody.

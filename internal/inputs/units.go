@@ -65,10 +65,10 @@ func UnitFile(d config.Data, folder string) (string, error) {
 
 // ForeseeUnits is what the owner of the images, and nobody else, should know of their units
 // before a run: how many there are, and what is odd with them. It says nothing where each image
-// is a unit or the images are not on this machine, and decodes none that lies in a folder.
+// is a unit, of a cohort, or where the images are not on this machine, and decodes none that lies in a folder.
 func ForeseeUnits(d config.Data, folder string) []string {
 	place, err := Folder(d, folder)
-	if !d.Grouped() || err != nil || !disk.Exists(place) {
+	if !d.Grouped() || d.Cohort != "" || err != nil || !disk.Exists(place) {
 		return nil
 	}
 	var units *dataset.Units

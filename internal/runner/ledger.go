@@ -9,6 +9,7 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/fleet"
+	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/sites/keystore"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/internal/storage/tags"
@@ -107,6 +108,7 @@ func ledgerIdentity(p *prepared) (coordinator.RunIdentity, error) {
 		Declared:   int64(p.Spec.Data.NominalSize),
 		Tags:       func(key []byte) ([]tags.Tag, error) { return dataset.Tags(key, p.allImages()...) },
 		Likenesses: func(key []byte) ([]tags.Tag, error) { return dataset.Likenesses(key, p.allImages()...) },
+		UnitNames:  func() ([]string, error) { return inputs.UnitNames(p.Spec.Data, p.opts.Data, p.allImages()...) },
 	}, nil
 }
 

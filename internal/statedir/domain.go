@@ -1,6 +1,7 @@
 package statedir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -208,13 +209,13 @@ func DescribeDomains(events [][]byte, name, where string) (value any, text strin
 	if err != nil {
 		return nil, "", err
 	}
-	found, public := []*privacy.Domain{}, 0
+	found, public := []*DomainWithCohorts{}, 0
 	var t terminal.Table
 	for _, d := range view.Domains {
-		if name != "" && d.Register.Domain != name {
+		if first, _ := domain.SplitCohort(d.Register.Domain); d.Register.Domain != cmp.Or(name, first) {
 			continue
 		}
-		f, err := privacy.ShowDomain(view, d)
+		f, err := showWithCohorts(view, d)
 		if err != nil {
 			return nil, "", err
 		}
@@ -223,7 +224,7 @@ func DescribeDomains(events [][]byte, name, where string) (value any, text strin
 			public++
 			continue
 		}
-		f.Rows(&t)
+		f.rows(&t)
 	}
 	switch {
 	case name != "" && len(found) == 0:

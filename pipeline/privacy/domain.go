@@ -32,6 +32,8 @@ type Domain struct {
 	Overdrawn bool            `json:"overdrawn,omitempty"`
 	Runs      []DomainRun     `json:"runs"`
 	Revisions []DomainRevised `json:"revisions"`
+	// OtherCohorts are the ids of the runs on the domain's other cohorts, which share no unit with these.
+	OtherCohorts []string `json:"runs_of_other_cohorts,omitempty"`
 
 	filter Filter // also where none is in force, since stored statements have it
 }
@@ -107,9 +109,12 @@ func DescribeDomain(view ledger.View, d ledger.DomainView) (*Domain, error) {
 	if d.Filtered {
 		f.Filter = &f.filter
 	}
+	own, _ := domain.SplitCohort(f.Domain)
 	for _, r := range view.Runs {
 		if r.Admit.Domain == f.Domain {
 			f.Runs = append(f.Runs, DomainRun{r.Admit.Run.String(), runStatus(r), charges(r), r.Admit.Declared != 0})
+		} else if first, _ := domain.SplitCohort(r.Admit.Domain); first == own {
+			f.OtherCohorts = append(f.OtherCohorts, r.Admit.Run.String())
 		}
 	}
 	for _, r := range d.Revisions {

@@ -59,6 +59,9 @@ const sameEpsilon = 1e-9
 // exported ledger and the model's files beside it. An empty ledgerPath means ledger.export
 // beside the statement, or in the private folder beside its own.
 func Verify(path, ledgerPath string) (*Verification, error) {
+	if err := refuseCombined(path); err != nil {
+		return nil, err
+	}
 	stated := new(Statement)
 	err := readStrict(path, Format, stated)
 	if err == nil && ledgerPath == "" {
@@ -379,6 +382,9 @@ func domainFigures(f *Domain) string {
 		if r.Declared {
 			b.WriteString(", declared first")
 		}
+	}
+	for _, run := range f.OtherCohorts {
+		fmt.Fprintf(&b, ", run %s of another cohort", run)
 	}
 	return b.String()
 }

@@ -207,18 +207,8 @@ func (f *sampling) joinInto(ctx context.Context, staging, name string, g *sample
 	case png16Folder, dicomFolder:
 		w, err = f.createUnrounded(path, layout)
 		pixels = slices.Clip
-	case labelsFile:
-		w, err = images.CreateLabels(path, layout)
-	case npzFile:
-		w, err = images.CreateNPZ(path, layout)
-	case rgbFile:
-		w, err = images.CreateRGB(path, layout)
-	case benchFile:
-		w, err = images.CreateDPImageBench(path, layout)
-	case imagesFolder:
-		w, err = images.CreateFolder(path, layout)
-	case gridFile:
-		w = &gridWriter{Sampled: f.Sampled, path: path, class: g.Class, regions: layout.Regions, rows: make([][]images.Image, len(f.Classes))}
+	default:
+		w, err = createWriter(name, path, layout, f.Sampled)
 	}
 	if err != nil {
 		return err
@@ -231,6 +221,24 @@ func (f *sampling) joinInto(ctx context.Context, staging, name string, g *sample
 		g.Balance(soft)
 	}
 	return w.Close()
+}
+
+// createWriter opens the writer of a file or folder of 8-bit pixels.
+func createWriter(name, path string, layout images.Layout, s *results.Sampled) (images.Writer, error) {
+	switch name {
+	case labelsFile:
+		return images.CreateLabels(path, layout)
+	case npzFile:
+		return images.CreateNPZ(path, layout)
+	case rgbFile:
+		return images.CreateRGB(path, layout)
+	case benchFile:
+		return images.CreateDPImageBench(path, layout)
+	case imagesFolder:
+		return images.CreateFolder(path, layout)
+	}
+	rows := make([][]images.Image, len(s.Classes))
+	return &gridWriter{Sampled: s, path: path, class: layout.Label, regions: layout.Regions, rows: rows}, nil
 }
 
 // GridColumns is how many images of a class a picture shows.

@@ -60,6 +60,15 @@ class Test(unittest.TestCase):
         with self.assertRaisesRegex(ValueError, "no teacher"):
             share.dataset("soft")
 
+    def test_several_shares(self) -> None:
+        one = self.stored("finished")
+        both = dploda.Share([one.folder, one.folder], one.ledger)
+        self.assertEqual(len(both.verify()["shares"]), 2)
+        with self.assertRaisesRegex(dploda.Error, "given twice"):
+            both.sample(2, base=self.site / "base")
+        with self.assertRaisesRegex(TypeError, "open one of them"):
+            both.samples()
+
     def test_a_changed_statement_is_refused(self) -> None:
         share = self.stored("direct")
         self.assertTrue(share.verify()["verified"])

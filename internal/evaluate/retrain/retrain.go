@@ -88,11 +88,8 @@ func RunOn(ctx context.Context, opts Options, remote sampling.Remote, fit Fitter
 		return nil, err
 	}
 	run.Spec.Evaluate.Epochs = cmp.Or(opts.Epochs, run.Spec.Evaluate.Epochs)
-	path := filepath.Join(opts.Out, results.RetrainedFile)
-	if earlier, err := os.ReadFile(path); err == nil {
-		if _, err := classifier.Annotate(earlier, nil, false); err != nil { // it is no classifier of dploda
-			return nil, disk.InTheWay(path)
-		}
+	if err := opts.checkOut(); err != nil {
+		return nil, err
 	}
 	from := share
 	if opts.Images != nil {
@@ -108,11 +105,27 @@ func RunOn(ctx context.Context, opts Options, remote sampling.Remote, fit Fitter
 	if err != nil {
 		return nil, err
 	}
-	file, err := classifier.Annotate(trained.File, run.Classes, report.TestMode)
+	return opts.save(trained, run.Classes, report.TestMode)
+}
+
+// checkOut refuses to write over a file that is no classifier of dploda.
+func (opts Options) checkOut() error {
+	path := filepath.Join(opts.Out, results.RetrainedFile)
+	if earlier, err := os.ReadFile(path); err == nil {
+		if _, err := classifier.Annotate(earlier, nil, false); err != nil {
+			return disk.InTheWay(path)
+		}
+	}
+	return nil
+}
+
+// save writes a trained classifier into Out.
+func (opts Options) save(trained *evaluate.Result, classes []string, testMode bool) (*Result, error) {
+	file, err := classifier.Annotate(trained.File, classes, testMode)
 	if err != nil {
 		return nil, err
 	}
-	r := &Result{path, trained.Report}
+	r := &Result{filepath.Join(opts.Out, results.RetrainedFile), trained.Report}
 	return r, disk.Write(r.File, file)
 }
 

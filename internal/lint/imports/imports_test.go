@@ -174,7 +174,8 @@ var layers = map[string][]string{
 	// What is known before a run: no private image, no ledger's file, no noise.
 	"internal/runplan":           {"internal/stored", "internal/method", "internal/phase", "internal/inputs", "pipeline/privacy", "internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "WORKERS", "MODELS", "dataset", "LIBRARIES"},
 	"internal/setup/forecast":    {"RUN", "internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "MODELS", "dataset", "LIBRARIES"},
-	"internal/setup/draft":       {"internal/inputs", "RUN", "dp/ledger", "MODELS", "dataset", "LIBRARIES"},
+	"internal/setup/cohort":      {"internal/inputs", "internal/statedir", "dp/domain", "dp/ledger", "dataset", "LIBRARIES"},
+	"internal/setup/draft":       {"internal/setup/cohort", "dp/domain", "internal/inputs", "RUN", "dp/ledger", "MODELS", "dataset", "LIBRARIES"},
 	"internal/audit/canaries":    {"internal/setup/draft", "dataset", "LIBRARIES"},
 	"internal/audit/specimen":    {"internal/audit", "RUN", "dp/plan", "coordinator", "worker", "MODELS", "dataset", "LIBRARIES"},
 	"internal/audit/wholerun":    {"internal/audit/canaries", "RUN", "dataset", "LIBRARIES"},
@@ -193,7 +194,7 @@ var layers = map[string][]string{
 	"internal/report/metrics":    {"internal/phase/dpsgd", "pipeline/results", "LIBRARIES"},
 	// Released values: no ledger and no noise.
 	"internal/sampler":  {"MODELS", "internal/task", "dataset", "LIBRARIES"},
-	"pipeline/sampling": {"internal/stored", "internal/parts", "internal/public", "internal/sampler", "internal/runplan", "pipeline/results", "internal/watch", "MODELS", "internal/task", "checkpoint", "dataset", "LIBRARIES"},
+	"pipeline/sampling": {"pipeline/privacy", "internal/stored", "internal/parts", "internal/public", "internal/sampler", "internal/runplan", "pipeline/results", "internal/watch", "MODELS", "internal/task", "checkpoint", "dataset", "LIBRARIES"},
 	// What people see of a run, which it cannot change.
 	"internal/report/page": {"pipeline/privacy", "pipeline/results", "internal/watch", "dp/ledger", "dataset", "LIBRARIES"},
 	// Public images: no part of the privacy mechanism.
@@ -204,7 +205,7 @@ var layers = map[string][]string{
 	// ... and disturbs whole clusters, whose ledgers it reads.
 	"internal/chaos": {"internal/cluster", "RUN", "model/pretrained", "COORDINATOR", "dp/ledger", "LIBRARIES"},
 	// What its owner knows of a data set's layout, the command line says in dataset's words.
-	"cmd/dploda": {"cmd/internal", "internal/cluster", "internal/chaos", "dataset", "RUN", "model/pretrained", "internal/audit", "LIBRARIES", "dp/account", "dp/ledger", "checkpoint", "internal/cluster/api", "internal/cluster/bases", "internal/cluster/jobs", "internal/cluster/peer"},
+	"cmd/dploda": {"cmd/internal", "internal/cluster", "internal/chaos", "dataset", "RUN", "model/pretrained", "internal/audit", "LIBRARIES", "dp/account", "dp/domain", "dp/ledger", "checkpoint", "internal/cluster/api", "internal/cluster/bases", "internal/cluster/jobs", "internal/cluster/peer"},
 	// gpucheck goes to machines without a network; its own test holds what it links.
 	"cmd/gpucheck":           {"internal/bench", "internal/device", "internal/numeric", "internal/nn/vit", "MODELS", "dataset", "dp/plan", "internal/task"},
 	"internal/lint/imports":  {},

@@ -54,6 +54,12 @@ var trialRun = ledger.RunID{1}
 // tryRun admits a run to a copy of a ledger. There is no verdict if its domain is not registered.
 func tryRun(trial *ledger.Machine, r *runplan.Plan, id ledger.RunID) (p *Preview, err error) {
 	p = &Preview{Name: r.Spec.Privacy.Domain}
+	if cohort, ok := domain.OpenCohort(trial.View(), p.Name); ok {
+		cohort.Prev = trial.Head()
+		if err := domain.Try(trial, cohort); err != nil {
+			return nil, err
+		}
+	}
 	d, known := trial.View().Domain(p.Name)
 	if !known {
 		return p, nil

@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"cmp"
 	_ "embed"
 	"fmt"
 	"path/filepath"
@@ -195,7 +196,7 @@ func (d *draft) problems() []string {
 		}
 		all = append(all, p)
 	}
-	if n := len(d.units); 2*n < d.nominal || n > 2*d.nominal {
+	if n := cmp.Or(d.cohort.Units, len(d.units)); 2*n < d.nominal || n > 2*d.nominal {
 		all = append(all, fmt.Sprintf("there are %s, and %d are declared: ε stays right, but steps, noise and all advice are for that many; give a nearer number with --nominal-size", terminal.Count(n, d.unitName()), d.nominal))
 	}
 	if d.Public && d.found.TestImages == 0 {

@@ -19,6 +19,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/setup/cohort"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/pretrained"
 )
@@ -69,6 +70,11 @@ type Options struct {
 	// Beside is the folder in which the config will lie. In it, folders that were named from here
 	// are named from there, so that they can be moved together. "": all by their whole paths.
 	Beside string
+	// Ledger, unless nil, has the data domain's earlier runs, and State is its folder as in cohort.Request.
+	// Cohort is the one to read; 0 proposes one.
+	Ledger *ledger.View
+	State  string
+	Cohort int
 	// Proposal makes the draft one site's part of a joint run; see Draft.Settle.
 	// The host chooses the encoder, so the proposal of a Guest needs none.
 	Proposal, Guest bool
@@ -124,6 +130,8 @@ type draft struct {
 	box        [2]int
 	sites      *config.Sites // nil until a joint run is settled
 	jointScore *config.Score // of a joint run whose sites share it
+	cohort     cohort.Choice // zero until chooseCohort, and without a ledger
+	search     *cohortSearch
 }
 
 // New surveys a folder and writes a config for it.
@@ -157,6 +165,7 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
+	d.search = new(cohortSearch)
 	surveyed := *d
 	if o.Proposal {
 		d.Options = d.forProposal()
@@ -226,6 +235,9 @@ func (d *draft) decide(ctx context.Context) error {
 		return err
 	}
 	if err := d.ask(); err != nil {
+		return err
+	}
+	if err := d.chooseCohort(); err != nil {
 		return err
 	}
 	if err := d.useTestImages(); err != nil {

@@ -10,12 +10,14 @@ import (
 	"text/template"
 	"unicode"
 
+	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/setup/admission"
 	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/pipeline/privacy"
 )
 
 //go:embed run.yaml.tmpl
@@ -28,6 +30,7 @@ var runYAML = template.Must(template.New("run.yaml").Funcs(template.FuncMap{
 // values are what the template names.
 type values struct {
 	Name, Kind, Folder, Source string
+	Domain, Cohort             string
 	Base                       *pretrained.Base
 	Image, Thumbnail           []int
 	Public, Files, Few         bool
@@ -45,7 +48,7 @@ type values struct {
 func (d *draft) text() []byte {
 	var b strings.Builder
 	err := runYAML.Execute(&b, values{
-		Name: d.Name, Kind: d.found.Kind, Folder: d.folder, Source: d.source, Base: d.base, Image: d.image, Thumbnail: d.thumbnail,
+		Name: d.Name, Domain: cmp.Or(d.cohort.Domain, d.Name), Cohort: d.cohortFile(), Kind: d.found.Kind, Folder: d.folder, Source: d.source, Base: d.base, Image: d.image, Thumbnail: d.thumbnail,
 		Public: d.Public, Files: d.found.Kind == config.KindFolder,
 		Data:    d.dataValues(),
 		Classes: d.found.Classes, Transform: d.transform, Nominal: d.nominal, Epsilon: d.Epsilon, Delta: d.Delta,
@@ -150,9 +153,15 @@ func yamlNames(names []string) string {
 // Next says what to type after the config was written to path. row forecasts the config's own ε.
 func (d *Draft) Next(path string, row forecast.Row) string {
 	verdict := verdictOf(row)
-	_, registered := admission.SiteLedger("").Domain(d.Spec.Privacy.Domain)
+	view := admission.SiteLedger(d.surveyed.State)
+	first, _ := domain.SplitCohort(d.Spec.Privacy.Domain)
+	_, registered := view.Domain(first)
 	if registered {
 		verdict += "\n" + row.Domain
+	}
+	if own, ok := view.Domain(d.Spec.Privacy.Domain); ok {
+		facts, _ := privacy.ShowDomain(view, own) // else row.Domain says why not
+		verdict += aboutLeft(facts)
 	}
 	return d.next(path, verdict, !registered, "run %s")
 }
@@ -163,10 +172,18 @@ func (d *Draft) NextOnCluster(path string, row forecast.Row, l *admission.Cluste
 	if l != nil {
 		p, err := l.Preview(d.Spec)
 		if registered = err == nil && p.Facts != nil; registered || err == nil && l.Err != nil {
-			verdict += "\ndata domain " + p.Name + ": " + p.Verdict
+			verdict += "\ndata domain " + p.Name + ": " + p.Verdict + aboutLeft(p.Facts)
 		}
 	}
 	return d.next(path, verdict, !registered, "submit %s --wait")
+}
+
+// aboutLeft returns a line on what earlier runs have left of a data domain; "" if there were none.
+func aboutLeft(d *privacy.Domain) string {
+	if d == nil || len(d.Runs) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("\nleft of data domain %s: %s", d.Domain, d.Left)
 }
 
 func verdictOf(row forecast.Row) string {

@@ -38,16 +38,9 @@ func RefuseOverlap(stateDir string, versions [][16]byte, tagsOf func(key []byte)
 		return err
 	}
 	for _, version := range versions {
-		b, err := os.ReadFile(s.path(version) + pending) // first, for it may be confirmed meanwhile
-		if errors.Is(err, fs.ErrNotExist) {
-			b, err = os.ReadFile(s.path(version))
-		}
+		known, err := s.Peek(version)
 		if err != nil {
 			return err
-		}
-		known, err := decode(s.key, version, b)
-		if err != nil {
-			return fmt.Errorf("the image tags in %s cannot be read, so it is unknown whether that ledger has charged these images: %w", s.path(version), err)
 		}
 		if !Share(known, ours) {
 			continue
@@ -57,4 +50,20 @@ func RefuseOverlap(stateDir string, versions [][16]byte, tagsOf func(key []byte)
 		}
 	}
 	return nil
+}
+
+// Peek is Read for a folder that another process may be using: it confirms nothing.
+func (s *Store) Peek(version [16]byte) ([]Tag, error) {
+	b, err := os.ReadFile(s.path(version) + pending) // first, for it may be confirmed meanwhile
+	if errors.Is(err, fs.ErrNotExist) {
+		b, err = os.ReadFile(s.path(version))
+	}
+	if err != nil {
+		return nil, err
+	}
+	known, err := decode(s.key, version, b)
+	if err != nil {
+		return nil, fmt.Errorf("the image tags in %s cannot be read, so it is unknown whether that ledger has charged these images: %w", s.path(version), err)
+	}
+	return known, nil
 }

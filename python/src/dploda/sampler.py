@@ -1,5 +1,6 @@
 """`dploda sample`, with its images as arrays."""
 
+import json
 import secrets
 import sys
 import tempfile
@@ -67,11 +68,11 @@ class Samples:
 
 
 class Sampler:
-    """Draws from a run's folder or its share/, and says so when it repeats images."""
+    """Draws from a run's folder or its share/, or from several, and says so when it repeats images."""
 
     last_where: tuple[str, ...] = ()
 
-    def __init__(self, run: Path | None, progress: bool = True) -> None:
+    def __init__(self, run: Path | list[Path] | None, progress: bool = True) -> None:
         self.run = run
         self.progress = progress
         self.drew_without_seed = False
@@ -99,6 +100,12 @@ class Sampler:
         with tempfile.TemporaryDirectory(prefix="dploda-sample-") as out:
             call(["sample", "--out", out, "--format", "npz", *flags({"run": self.run} | options)], self.progress)
             return Samples.read(Path(out))
+
+    def combined_statement(self, options: Mapping[str, Any]) -> dict[str, Any]:
+        """The statement that `dploda sample` writes for several runs."""
+        with tempfile.TemporaryDirectory(prefix="dploda-sample-") as out:
+            call(["sample", "--out", out, "--format", "npz", "--n", "1", *flags({"run": self.run, **options})], False)
+            return dict(json.loads(Path(out, "privacy.json").read_bytes()))
 
 
 def typed(cells: NDArray[Any], kind: str) -> NDArray[Any]:

@@ -1,7 +1,8 @@
 """A run's share/ folder: synthetic images, the report and the privacy statement."""
 
 import json
-from collections.abc import Mapping
+import os
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Literal, get_args
 
@@ -58,15 +59,28 @@ class Dataset:
 class Share:
     """A run's share/ folder, or the folder that `dploda sample` wrote.
 
+    With a list of share/ folders, such as those of cohorts or sites, sample and draw take images from all, in proportion to
+    their released counts, and statement gives one statement for them together.
+
     ledger is the exported ledger for verify; by default the program looks beside the statement.
     """
 
-    def __init__(self, folder: StrPath, ledger: StrPath | None = None) -> None:
-        self.folder = Path(folder).expanduser().absolute()
+    def __init__(self, folder: StrPath | Sequence[StrPath], ledger: StrPath | None = None) -> None:
+        given = [folder] if isinstance(folder, str | os.PathLike) else folder
+        self.folders = [Path(each).expanduser().absolute() for each in given]
         self.ledger = None if ledger is None else Path(ledger).expanduser().absolute()
-        self._sampler = Sampler(self.folder)
-        if not self.folder.is_dir():
-            raise FileNotFoundError(f"there is no folder {self.folder}")
+        self._sampler = Sampler(self.folders)
+        if not self.folders:
+            raise ValueError("the list names no folder")
+        for each in self.folders:
+            if not each.is_dir():
+                raise FileNotFoundError(f"there is no folder {each}")
+
+    @property
+    def folder(self) -> Path:
+        if len(self.folders) > 1:
+            raise TypeError("several shares have only sample, draw, statement and verify: for anything else open one of them")
+        return self.folders[0]
 
     def samples(self) -> Samples:
         """The images that the folder holds."""
@@ -85,9 +99,11 @@ class Share:
     def draw(self, n: int | None = None, *, fresh: bool = False, seed: int | None = None, proportions: Proportions | None = None,
              counts: Mapping[Any, int] | None = None, where: Mapping[Any, Any] | None = None, **options: Any) -> Samples:
         """Like sample, but returns all that goes with the images: labels, masks and boxes."""
-        if (self.folder / HUB_BASE).exists():
-            options = {"base": (self.folder / HUB_BASE).read_text(encoding="utf-8")} | options
-        return self._sampler.draw(n, fresh, seed, proportions, counts, where, options)
+        return self._sampler.draw(n, fresh, seed, proportions, counts, where, self._base() | options)
+
+    def _base(self) -> dict[str, Any]:
+        named = self.folders[0] / HUB_BASE
+        return {"base": named.read_text(encoding="utf-8")} if named.exists() else {}
 
     def dataset(self, labels: Targets = "hard") -> Dataset:
         return Dataset(self.samples(), labels)
@@ -100,16 +116,22 @@ class Share:
         return Score.from_report(self.report())
 
     def _repr_html_(self) -> str:
-        return share_html(self.folder)
+        return "".join(share_html(each) for each in self.folders)
 
     def statement(self) -> dict[str, Any]:
-        """privacy.json as it stands, not verified."""
+        """privacy.json as it stands, not verified. Of several shares it says whether their ε add up."""
+        if len(self.folders) > 1:
+            return self._sampler.combined_statement(self._base())
         return dict(json.loads((self.folder / "privacy.json").read_bytes()))
 
     def verify(self) -> dict[str, Any]:
-        """Recomputes the statement from the ledger, and returns the checks. Raises Error unless all hold."""
+        """Recomputes the statement from the ledger, and returns the checks. Raises Error unless all hold.
+
+        Of several shares it returns each one's checks under "shares".
+        """
         ledger = [] if self.ledger is None else [f"--ledger={self.ledger}"]
-        return dict(json.loads(command("ledger", "verify", self.folder / "privacy.json", "--json", *ledger)))
+        checks = [dict(json.loads(command("ledger", "verify", each / "privacy.json", "--json", *ledger))) for each in self.folders]
+        return checks[0] if len(checks) == 1 else {"verified": all(each["verified"] for each in checks), "shares": checks}
 
 
 def run(config: StrPath, out: StrPath, *flags: StrPath | float, show_private: bool = False) -> Share:

@@ -323,7 +323,7 @@ class Synthesizer:
         return dataclasses.replace(data, options=data.options | keywords.as_flags(window, reserved=()))
 
     def _init(self, folder: Path, options: dict[str, Any], out: Path) -> str:
-        return command("init", folder, *flags(options), "--out", out, "--force", show_private=self._show_private)
+        return command("init", folder, *flags(options), "--out", out, "--force", "--cohort=all", show_private=self._show_private)
 
     def _configure(self, data: Input, draft_name: str, drafter: Drafter | None = None) -> tuple[config.Config, list[str]]:
         """Returns a new run's config, and remarks that name nobody. The name of the draft is printed, so it is no hash of the data."""

@@ -1,0 +1,187 @@
+package dataset
+
+import (
+	"bytes"
+	"encoding/csv"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+
+	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/regions"
+)
+
+// Cohort lists the images that a run reads of a folder, each by its Opened.Path.
+type Cohort map[Split][]string
+
+var (
+	cohortHeader = []string{"split", "image"}
+	cohortSplits = map[Split]string{Train: "train", Test: "test"}
+)
+
+// Encode returns the content of the file Source.Cohort.
+func (c Cohort) Encode() []byte {
+	rows := [][]string{cohortHeader}
+	for _, split := range []Split{Train, Test} {
+		for _, path := range slices.Compact(slices.Clone(c[split])) {
+			rows = append(rows, []string{cohortSplits[split], path})
+		}
+	}
+	var b bytes.Buffer
+	_ = csv.NewWriter(&b).WriteAll(rows) // a buffer takes everything
+	return b.Bytes()
+}
+
+// readCohort returns the paths that a cohort's file lists for a split.
+func readCohort(file string, split Split) (map[string]bool, error) {
+	const remedy = "write it again with 'dploda init FOLDER'"
+	content, err := os.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("data.cohort cannot be read (%w): copy it beside the config or into the data folder, "+
+			"on every machine of a cluster, or %s", err, remedy)
+	}
+	rows, err := csv.NewReader(bytes.NewReader(bytes.TrimPrefix(content, []byte("\ufeff")))).ReadAll()
+	if err != nil || len(rows) == 0 || !slices.Equal(rows[0], cohortHeader) {
+		return nil, fmt.Errorf("%s (data.cohort) is no table with the columns split and image: %s", file, remedy)
+	}
+	listed := map[string]bool{}
+	for _, row := range rows[1:] {
+		if row[0] == cohortSplits[split] {
+			listed[row[1]] = true
+		}
+	}
+	return listed, nil
+}
+
+// inCohort returns the images that a cohort's file lists. Labels, units and conflicts are still those
+// of the whole folder.
+func (o *Opened) inCohort(file string) (*Opened, error) {
+	listed, err := readCohort(file, o.split)
+	if err != nil {
+		return nil, err
+	}
+	var kept, files []int
+	for image, file := range imagesInFiles(o.Len(), o.Names) {
+		if listed[o.Path(image)] {
+			kept = append(kept, image)
+			files = append(files, file)
+		}
+	}
+	switch {
+	case kept == nil && o.split == Test:
+		return nil, fmt.Errorf("the cohort in %s %w", file, ErrNoHeldOut)
+	case kept == nil:
+		return nil, fmt.Errorf("%s (data.cohort) lists none of the folder's images: give the folder that it was written for", file)
+	}
+	part := *o
+	part.whole = o
+	part.kept = kept
+	part.Memory = &Memory{c: o.c, h: o.h, w: o.w, classes: o.classes, labels: pick(o.labels, kept)}
+	part.read = func(i int) []uint8 { return o.Image(kept[i]) }
+	part.Names = pick(o.Names, kept)
+	part.Attributes = pick(o.Attributes, kept)
+	part.flags = pick(o.flags, kept)
+	part.tags = pick(o.tags, kept)
+	part.keepSeries()
+	if o.Annotation != nil {
+		part.Annotation = func(i int) regions.Annotation { return o.Annotation(kept[i]) }
+	}
+	if o.again != nil {
+		part.again = o.originalsOf(slices.Compact(files), kept)
+	}
+	return &part, nil
+}
+
+// keepSeries drops the DICOM series of which no file is read, with the files that they pass over.
+func (o *Opened) keepSeries() {
+	read := map[string]bool{}
+	for _, name := range o.Names {
+		read[name] = true
+	}
+	dropped := map[string]bool{}
+	o.series = slices.DeleteFunc(slices.Clone(o.series), func(s series) bool {
+		if slices.ContainsFunc(s, func(f taggedFile) bool { return read[f.file] }) {
+			return false
+		}
+		for _, f := range s {
+			dropped[f.file] = true
+		}
+		return true
+	})
+	o.dicom = slices.DeleteFunc(slices.Clone(o.dicom), func(f taggedFile) bool { return dropped[f.file] })
+	o.passedOver = slices.DeleteFunc(slices.Clone(o.passedOver), func(file string) bool { return dropped[file] })
+}
+
+// originalsOf returns Opened.again for some of the files, whose images are the kept ones.
+func (o *Opened) originalsOf(files, kept []int) func() (*originals, error) {
+	return func() (*originals, error) {
+		all, err := o.again()
+		if err != nil {
+			return nil, err
+		}
+		with := func(file int, use func(int, codec.Image)) error {
+			return all.with(files[file], func(image int, p codec.Image) {
+				i, _ := slices.BinarySearch(kept, image)
+				use(i, p)
+			})
+		}
+		return &originals{len(files), with, all.close}, nil
+	}
+}
+
+// pick returns the elements with these indices, and nil of nil.
+func pick[T any](all []T, indices []int) (some []T) {
+	if all == nil {
+		return nil
+	}
+	for _, i := range indices {
+		some = append(some, all[i])
+	}
+	return some
+}
+
+// restrictedTo returns the units of the images with these indices, which are numbered anew.
+func (u *Units) restrictedTo(images []int) *Units {
+	first := map[int]uint32{} // of each unit's images
+	labels := make([]uint32, len(images))
+	for i, unit := range pick(u.ofImages(), images) {
+		if _, seen := first[unit]; !seen {
+			first[unit] = uint32(i)
+		}
+		labels[i] = first[unit]
+	}
+	part, grouped := *u, Grouped(labels)
+	part.images = grouped.images
+	part.starts = grouped.starts
+	return &part
+}
+
+// ownUnitName matches the results of roster.ownUnit.
+var ownUnitName = regexp.MustCompile(`^own-[0-9a-f]{32}$`)
+
+// Identifiers returns, for each image, the name by which its unit is known in any later data set.
+// It is "" where the data name none: a path may be another person's next time.
+func (g Grouping) Identifiers(o *Opened) ([]string, error) {
+	if g == (Grouping{}) {
+		return make([]string, o.Len()), nil
+	}
+	names, err := g.Names(o)
+	for i, name := range names {
+		if ownUnitName.MatchString(name) {
+			names[i] = ""
+		}
+	}
+	return names, err
+}
+
+// ImageTags are the tags of one image.
+type ImageTags struct {
+	Stored     [16]byte   // as in Tags
+	Likenesses [][16]byte // as in Likenesses
+}
+
+// TagsByImage returns the tags of each image.
+func (o *Opened) TagsByImage(key []byte) ([]ImageTags, error) {
+	return eachStored(o, func(p codec.Image) ImageTags { return ImageTags{storedTag(p, key), likenessesOf(p, key)} })
+}
