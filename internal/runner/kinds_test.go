@@ -51,6 +51,7 @@ func TestWhatARunIsComputedOn(t *testing.T) {
 		"alone, on from a named GPU":  {named: []string{gpu}, began: []string{gpu}, want: own},
 		"cluster":                     {cluster: withWorkers{kind: gpu}, want: gpu},
 		"cluster, named":              {cluster: withWorkers{kind: gpu}, named: []string{other}, want: other},
+		"cluster, begun earlier":      {cluster: withWorkers{kind: gpu}, began: []string{"cpu-f32-2"}, want: own},
 		"cluster, mixed":              {cluster: withWorkers{kind: gpu}, named: []string{gpu, own}, want: own + "+" + gpu},
 		"cluster, goes on":            {cluster: withWorkers{kind: gpu}, began: []string{other}, want: other},
 		"cluster, named anew":         {cluster: withWorkers{kind: gpu}, named: []string{gpu}, began: []string{other}, want: gpu},

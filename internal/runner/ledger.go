@@ -8,6 +8,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/sites/keystore"
@@ -119,7 +120,7 @@ func declaredSpeeds(w config.Workers, kinds []string) map[string]float64 {
 	}
 	speeds := map[string]float64{}
 	for i, kind := range w.Kinds {
-		speeds[kind] = w.Speeds[i]
+		speeds[choice.Successor(kind)] = w.Speeds[i]
 	}
 	return speeds
 }

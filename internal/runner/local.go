@@ -260,7 +260,7 @@ func (l *local) readLedger(_ context.Context, p *prepared) (ledger.View, error) 
 // kinds refuses a new run whose config names another device type. A run that has begun goes on on what there is.
 func (l *local) kinds(s *session, _ []string, own string) ([]string, error) {
 	named := l.spec.Workers.Kinds
-	fits := len(named) == 0 || len(named) == 1 && (named[0] == own || choice.Float32(named[0]) && choice.Float32(own))
+	fits := len(named) == 0 || len(named) == 1 && choice.Successor(named[0]) == own
 	if !fits && !s.folder.Done(rundir.MarkAdmitted) {
 		return nil, fmt.Errorf("workers.kinds names %s, and this process computes on %s: choose another --device, "+
 			"or submit the run to a cluster that has such workers", strings.Join(named, " and "), own)

@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/nn/autoencoder"
 	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/pretraining/denoise"
 	"github.com/dploda/dploda/internal/runner/rundata"
 	"github.com/dploda/dploda/internal/runplan"
 )
@@ -28,6 +29,9 @@ const probeExamples = 16
 // the steps before. It takes the memory of a worker of this process, so that a device
 // without room for one refuses the run before the ledger knows it.
 func probe(ctx context.Context, r *runplan.Plan, dev device.Device, threads int) error {
+	if err := denoise.CheckAssumed(ctx, r.Base, dev, threads); err != nil {
+		return err
+	}
 	images := runplan.RandomImages(r.Base.Codec().Image, r.Classes, probeExamples)
 	w := r.PublicWorker(images, dev, threads)
 	var err error

@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/crew"
+	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/parts"
 	"github.com/dploda/dploda/internal/report/metrics"
@@ -216,7 +217,11 @@ func (r *replicated) kinds(_ *session, home []string, own string) ([]string, err
 	if len(home) == 0 {
 		return []string{own}, nil
 	}
-	return home, nil
+	var kinds []string
+	for _, kind := range home {
+		kinds = ledger.AddKinds(kinds, choice.Successor(kind))
+	}
+	return kinds, nil
 }
 
 func (r *replicated) computedOn(p *prepared) []string {
