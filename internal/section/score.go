@@ -112,9 +112,8 @@ func (s *Score) Sentence() string {
 	if c.Measured < len(c.Classes) {
 		over = fmt.Sprintf(", over only %d of %d classes", c.Measured, len(c.Classes))
 	}
-<<<<<<< HEAD
 	return fmt.Sprintf("balanced accuracy %s %s%s; a constant answer gives %.3g %%",
-		withError(*c.BalancedAccuracy, c.Error), s.source(), over, 100/float64(c.Measured))
+		withError(*c.BalancedAccuracy, c.Error, c.Interval), s.source(), over, 100/float64(c.Measured))
 }
 
 // source says how the score was measured.
@@ -123,9 +122,6 @@ func (s *Score) source() string {
 		return fmt.Sprintf("by a noisy count at %d sites", s.Sites)
 	}
 	return "by a noisy count"
-=======
-	return fmt.Sprintf("balanced accuracy %s by a noisy count%s; a constant answer gives %.3g %%", withError(*c.BalancedAccuracy, c.Error, c.Interval), over, 100/float64(c.Measured))
->>>>>>> a6ca90a3 (Give the score intervals, and the report one ε)
 }
 
 // AccuracySentence is the plain accuracy beside that of the best constant answer.
@@ -133,11 +129,7 @@ func (s *Score) AccuracySentence() string {
 	if s.Accuracy == nil {
 		return "too few held-out units for the noise of their count"
 	}
-<<<<<<< HEAD
-	text := "accuracy " + withError(*s.Accuracy, s.Error) + " " + s.source()
-=======
-	text := "accuracy " + withError(*s.Accuracy, s.Error, s.Interval) + " by a noisy count"
->>>>>>> a6ca90a3 (Give the score intervals, and the report one ε)
+	text := "accuracy " + withError(*s.Accuracy, s.Error, s.Interval) + " " + s.source()
 	if c := s.ByClass; c != nil && c.MajorityAccuracy != nil {
 		return text + "; " + majoritySentence(c.Majority, *c.MajorityAccuracy)
 	}
