@@ -4,7 +4,7 @@ import "github.com/dploda/dploda/internal/data/spool"
 
 // Footprint estimates the peak memory of a process, without its network, that holds so many images
 // of a kind, each of imageBytes after its transform. The constants are fitted to the measurements
-// of docs/formats.md, and so include the garbage collector's slack.
+// of docs/data.md#memory, and so include the garbage collector's slack.
 func Footprint(kind string, images, imageBytes int) int64 {
 	const program = 68e6
 	pixels, perImage := int64(images)*int64(imageBytes), int64(280)

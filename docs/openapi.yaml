@@ -9,7 +9,7 @@ info:
     Only the leader changes anything: another one answers 421 and names the address to ask.
     Every request may be made again. Answers may get more fields at any time; fields of a
     request that a version does not know are refused. How to connect from other programs:
-    cluster-security.md#other-programs. An example in Python: examples/python/submit_run.py.
+    threat-model.md#other-programs. An example in Python: examples/python/submit_run.py.
 servers:
   - url: https://{address}
     description: any coordinator

@@ -1,4 +1,4 @@
-# No images, but the guide's classifier, trained on blood cells of 32x32 pixels at ε = 10 (docs/direct.md).
+# No images, but the guide's classifier, trained on blood cells of 32x32 pixels at ε = 10 (docs/evaluation.md#the-direct-classifier).
 # DIR has train/ and test/, each with a folder for each class.
 #   dploda run examples/blood32-direct.yaml --data DIR
 name: blood32-direct

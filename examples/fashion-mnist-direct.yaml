@@ -1,4 +1,4 @@
-# No images, but a classifier trained on Fashion-MNIST itself by DP-SGD at ε = 10 (docs/direct.md).
+# No images, but a classifier trained on Fashion-MNIST itself by DP-SGD at ε = 10 (docs/evaluation.md#the-direct-classifier).
 #   dploda run examples/fashion-mnist-direct.yaml --data DIR
 name: fashion-mnist-direct
 data:

@@ -1,5 +1,5 @@
 """Writes a large data set of nearly black images, no two alike, with a base and a run of three
-steps on it: for measuring memory (docs/formats.md). It needs nothing but Python and dploda.
+steps on it: for measuring memory (docs/data.md#memory). It needs nothing but Python and dploda.
 
     python tools/large_set.py DIR folder|npz IMAGES SIDE CHANNELS
     cd DIR && dploda pretrain base.yaml --out base

@@ -148,7 +148,7 @@ func newCertsNATS() *cobra.Command {
 		Short: "Print what a NATS server that is not dploda's own must be configured with",
 		Long: `nats-config prints a fragment for nats.conf: the account, one user for each
 coordinator and worker of the authority's folder with what it may publish and
-hear, and the limits that dploda needs. See docs/cluster-security.md.`,
+hear, and the limits that dploda needs. See docs/threat-model.md#cluster-security.`,
 		Args: oneArg(authorityFolder),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			_, nodes, err := certs.Issues(args[0])

@@ -32,7 +32,7 @@ fails, and keeps states and logs.
 With --sites it takes so many sites through joint runs, as 'dploda sites trial' does,
 and disturbs them, their links and their relay.
 
-The choices are a function of --seed. Linux only; see docs/chaos.md.`,
+The choices are a function of --seed. Linux only; see docs/audit.md#chaos-testing.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			program, err := exec.LookPath(os.Args[0])

@@ -40,7 +40,7 @@ each cell is a run that is charged to the data domain, and none begins unless th
 room for all. Cells that are done are kept, also when the grid grows; the same command
 goes on after a stop, a kill or a cell's failure. With --cluster the cells are its jobs.
 
-The exit code is 1 if a cell's run failed. The file and its rule: docs/compare.md.`,
+The exit code is 1 if a cell's run failed. The file and its rule: docs/evaluation.md#comparing-methods.`,
 		Args: oneArg("the comparison's file, for example examples/compare-mnist.yaml"),
 		RunE: func(cmd *cobra.Command, args []string) error { return f.compare(cmd, args[0]) },
 	}

@@ -1,6 +1,6 @@
 // Command gpucheck makes the most of a few minutes on a machine with an NVIDIA GPU: it
 // checks the CUDA device there, measures how fast it trains, and says where the time
-// goes. It needs the driver and nothing else. See docs/gpu.md.
+// goes. It needs the driver and nothing else. See docs/hardware.md#gpus.
 package main
 
 import (

@@ -1,6 +1,6 @@
 // Package compare runs a grid of methods, budgets, shares of the images and seeds, and says what
 // came of it. Each cell is an ordinary run; this package reads no more of it than its report and
-// its statement, so that all it writes is made of released values (docs/compare.md).
+// its statement, so that all it writes is made of released values (docs/evaluation.md#comparing-methods).
 package compare
 
 import (

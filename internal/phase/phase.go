@@ -1,6 +1,6 @@
 // Package phase is the interface between a run and the methods that read private images. Each
 // method is a package in internal/method and a line in pipeline's registry. Sampling of units, noise,
-// ledger, checkpoints and failover are the run's, and the same for all. See docs/adding.md.
+// ledger, checkpoints and failover are the run's, and the same for all. See docs/architecture.md#extending-dploda.
 package phase
 
 import (

@@ -19,7 +19,7 @@ type Segmentation struct {
 	Kinds []KindDice `json:"kinds,omitempty"`
 }
 
-// The verdicts on masks; docs/masks.md has their thresholds.
+// The verdicts on masks; docs/labels.md#masks-and-boxes has their thresholds.
 const (
 	BeatsFixedMask Verdict = "better than a fixed mask"
 	LikeFixedMask  Verdict = "hardly better than a fixed mask, or worse"

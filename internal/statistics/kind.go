@@ -1,5 +1,5 @@
 // Package statistics is the interface between the private phases and the ways to describe an image by a vector.
-// Each kind of statistics is a package below this one. See docs/adding.md.
+// Each kind of statistics is a package below this one. See docs/architecture.md#extending-dploda.
 package statistics
 
 import (

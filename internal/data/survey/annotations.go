@@ -93,7 +93,7 @@ func (p *Proposal) findAnnotations(t datadir.Dir, all []datadir.File, masks, dou
 	case found == nil && given.Asked() && damage != "":
 		return fmt.Errorf("%s: %s", t.Where, damage)
 	case found == nil && given.Asked():
-		return fmt.Errorf("no masks or boxes of the images were found in %s%s: say where they lie with --annotations, as a folder, a file, or patterns such as 'images/NAME=masks/NAME_mask' (docs/masks.md)",
+		return fmt.Errorf("no masks or boxes of the images were found in %s%s: say where they lie with --annotations, as a folder, a file, or patterns such as 'images/NAME=masks/NAME_mask' (docs/labels.md#masks-and-boxes)",
 			t.Where, map[bool]string{true: " that fit --boxes or --box-columns"}[given.Boxes || given.Columns != nil])
 	case found == nil:
 		p.askAboutUnread(t, all, slices.DeleteFunc(others, func(file string) bool { return datadir.MayBeImage(file) && !matchesPart(masks, file) }), damage)

@@ -133,7 +133,7 @@ var (
 
 // refuseVectors stops at cells of several numbers whose places matter. As the items of a list, they would mean nothing.
 func (c *labelColumn) refuseVectors(known []string, list bool) error {
-	const notRead = "Masks and boxes are not read as labels (docs/masks.md)"
+	const notRead = "Masks and boxes are not read as labels (docs/labels.md#masks-and-boxes)"
 	if slices.ContainsFunc(known, cells.Nested) {
 		return fmt.Errorf("the column %q holds nested lists or objects, as masks and boxes are written, and no labels: %s. %s", c.Name, c.leaveOut(), notRead)
 	}

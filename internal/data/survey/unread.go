@@ -161,7 +161,7 @@ func (p *Proposal) askAboutUnread(t datadir.Dir, all []datadir.File, files []str
 	case stops && damage != "":
 		p.ask("%s; %s", damage, DoWithout)
 	case stops && unread != nil:
-		p.ask("there are annotations that cannot be read or name no image, such as %s: save them as masks, COCO, YOLO, VOC or a table of boxes (docs/masks.md) that are called as the images are, "+
+		p.ask("there are annotations that cannot be read or name no image, such as %s: save them as masks, COCO, YOLO, VOC or a table of boxes (docs/labels.md#masks-and-boxes) that are called as the images are, "+
 			"or say where they lie with --annotations, and the columns of a table with --box-columns; %s", unread[0], DoWithout)
 	case unread != nil:
 		p.Remarks = append(p.Remarks, fmt.Sprintf("annotations such as %s, are set aside: %s", unread[0], ComeWithout))

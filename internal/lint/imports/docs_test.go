@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -59,4 +60,45 @@ func testsOf(t *testing.T, folder string) string {
 	}
 	testSources[folder] = text.String()
 	return testSources[folder]
+}
+
+// TestSourcesNamePagesThatExist: messages, comments and examples point to pages and headings of today's manual.
+// The manual's own links are checked when its site is built.
+func TestSourcesNamePagesThatExist(t *testing.T) {
+	root := os.DirFS(filepath.Join("..", "..", ".."))
+	source := regexp.MustCompile(`^(cmd|dataset|deploy|dp|examples|internal|model|pipeline|python/src|tools)/.*\.(go|py|yaml|tmpl|html)$`)
+	link := regexp.MustCompile(`\b(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
+	named := 0
+	err := fs.WalkDir(root, ".", func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || !source.MatchString(path) || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		text, err := fs.ReadFile(root, path)
+		if err != nil || !strings.Contains(string(text), ".md") {
+			return err
+		}
+		for _, m := range link.FindAllStringSubmatch(string(text), -1) {
+			named++
+			page, err := fs.ReadFile(root, m[1])
+			if err != nil || m[2] != "" && !slices.Contains(anchorsOf(string(page)), m[2]) {
+				t.Errorf("%s names %s, which is not there", path, m[0])
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if named < 50 {
+		t.Errorf("%d links were found: the test sees nothing", named)
+	}
+}
+
+func anchorsOf(page string) []string {
+	punctuation := regexp.MustCompile(`[^\w -]`)
+	var anchors []string
+	for _, m := range regexp.MustCompile(`(?m)^#+ (.*)`).FindAllStringSubmatch(page, -1) {
+		anchors = append(anchors, strings.ReplaceAll(strings.ToLower(punctuation.ReplaceAllString(m[1], "")), " ", "-"))
+	}
+	return anchors
 }

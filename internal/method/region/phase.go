@@ -1,5 +1,5 @@
 // Package region is the phase that releases a model of masks or boxes: how many regions an image has, where they lie, their
-// shapes, and how they look. A synthetic image gets its regions first, and is then steered toward them. See docs/masks.md.
+// shapes, and how they look. A synthetic image gets its regions first, and is then steered toward them. See docs/labels.md#masks-and-boxes.
 package region
 
 import (

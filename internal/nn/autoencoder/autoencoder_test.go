@@ -115,7 +115,7 @@ func TestAPublishedAutoencoder(t *testing.T) {
 	const name = "sd-vae-ft-mse"
 	folder := filepath.Join(os.Getenv("DPLODA_MODELS"), name)
 	if _, err := os.Stat(folder); err != nil {
-		t.Skipf("set DPLODA_MODELS to a folder that holds %s to run this test; docs/latents.md says how to get it", name)
+		t.Skipf("set DPLODA_MODELS to a folder that holds %s to run this test; docs/bases.md#latent-bases says how to get it", name)
 	}
 	a, err := Load(folder)
 	must(t, err)

@@ -68,7 +68,7 @@ func (d *draft) fitImages() error {
 			d.thumbnail = append(d.thumbnail, max((n+multiple/2)/multiple, 2)*multiple)
 		}
 		if max(canvas[0], canvas[1]) > maxSize {
-			return fmt.Errorf("--resize must have sides of at most %d for base %s; larger images need a latent base (docs/latents.md)", maxSize, d.base.Source)
+			return fmt.Errorf("--resize must have sides of at most %d for base %s; larger images need a latent base (docs/bases.md#latent-bases)", maxSize, d.base.Source)
 		}
 	}
 	d.notes = slices.Concat(d.notes, d.aboutSizes(box, canvas))
@@ -220,7 +220,7 @@ func (d *draft) aboutSizes(box, canvas [2]int) (notes []string) {
 	note(func(_, to [2]int) bool { return 4*to[0]*to[1] <= 3*canvas[0]*canvas[1] },
 		fmt.Sprintf("be padded to %dx%d, to keep the proportions", canvas[0], canvas[1]), "synthetic images will have such borders too")
 	if own := d.base.Traits.Image; onPixels && d.thumbnail == nil && side > max(maxPixelSize, own[1], own[2]) {
-		notes = append(notes, fmt.Sprintf("WARNING: the base %s was trained on %dx%d pixels. Beyond %d a run is slow and its images are poor: take a smaller size, or a latent base (docs/latents.md)",
+		notes = append(notes, fmt.Sprintf("WARNING: the base %s was trained on %dx%d pixels. Beyond %d a run is slow and its images are poor: take a smaller size, or a latent base (docs/bases.md#latent-bases)",
 			d.base.Source, own[1], own[2], maxPixelSize))
 	}
 	return notes

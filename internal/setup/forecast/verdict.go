@@ -127,7 +127,7 @@ func roundUp(x float64) int {
 const MinPerClass = 100
 
 // ConsiderDirect is for whoever is about to make images.
-const ConsiderDirect = "If a classifier is all you need, you can train it directly, in a fraction of the time (docs/direct.md). Start with direct.kind: guide. On blood cells at ε 10 it had 97.3 %, and the direct CNN 87.3 %."
+const ConsiderDirect = "If a classifier is all you need, you can train it directly, in a fraction of the time (docs/evaluation.md#the-direct-classifier). Start with direct.kind: guide. On blood cells at ε 10 it had 97.3 %, and the direct CNN 87.3 %."
 
 // classSignal is that of the phase which decides what the images show; 0 where DP-SGD does.
 func classSignal(r *runplan.Plan) (signal float64) {

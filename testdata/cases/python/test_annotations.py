@@ -279,7 +279,7 @@ def test_kinds_that_begin_with_the_background():
 # The budget does not go to a run without the regions that the folder has.
 
 def test_yolo_labels_for_a_third_of_the_images():
-    """docs/masks.md makes --unannotated empty the default for YOLO."""
+    """docs/labels.md#masks-and-boxes makes --unannotated empty the default for YOLO."""
     images()
     each("labels/{}.txt", f"0 {YOLO_BOX}\n", range(0, N, 3))
     write("data.yaml", "names: [rust]\n")
