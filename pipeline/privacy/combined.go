@@ -40,7 +40,9 @@ func (g Guarantee) or(other Guarantee) Guarantee {
 	return Guarantee{max(g.Epsilon, other.Epsilon), max(g.Delta, other.Delta)}
 }
 
-func (g Guarantee) String() string { return fmt.Sprintf("ε = %s at δ = %.3g", Up(g.Epsilon), g.Delta) }
+func (g Guarantee) String() string {
+	return fmt.Sprintf("ε = %s at δ = %.3g", Up(g.Epsilon), g.Delta)
+}
 
 // Source is a data domain of one ledger, or a joint run. Its Guarantee is the weakest of its cohorts'.
 type Source struct {
@@ -138,7 +140,7 @@ func (c *Combined) Summary() string {
 }
 
 var combinedText = template.Must(template.New("").Funcs(template.FuncMap{
-"ordinal": func(i int) int { return i + 1 },
+	"ordinal": func(i int) int { return i + 1 },
 }).Parse(`# Privacy statement of images from several runs
 
 These images are differentially private with **{{.Guarantee}}** for one {{.Unit}} ({{.Adjacency}}).
