@@ -2,7 +2,7 @@
 # the repository:
 #
 #   docker build -f deploy/Dockerfile -t dploda:latest .
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -17,12 +17,12 @@ from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 CHECKOUT = Path(__file__).resolve().parent.parent
 LICENSES = "THIRD_PARTY_LICENSES.txt"
 
-# Go 1.26 needs macOS 12.
+# Go 1.27 needs macOS 13.
 WHEEL_PLATFORMS = {
     ("linux", "amd64"): "manylinux2014_x86_64",
     ("linux", "arm64"): "manylinux2014_aarch64",
-    ("darwin", "amd64"): "macosx_12_0_x86_64",
-    ("darwin", "arm64"): "macosx_12_0_arm64",
+    ("darwin", "amd64"): "macosx_13_0_x86_64",
+    ("darwin", "arm64"): "macosx_13_0_arm64",
     ("windows", "amd64"): "win_amd64",
 }
 

@@ -23,7 +23,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x # go.mod names the oldest patch that works
+          go-version: 1.27.x # go.mod names the oldest patch that works
           check-latest: true
       - uses: mamba-org/setup-micromamba@v2
       # As root, it installs Debian's packages and makes network namespaces.
@@ -40,7 +40,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - run: go run golang.org/x/vuln/cmd/govulncheck@latest -tags cuda ./...
 
@@ -57,11 +57,11 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version: "3.15"
       - run: go test ./internal/storage/disk ./internal/data/spool ./internal/device/cpu/kernel
       - if: runner.os == 'macOS'
         run: go test ./internal/network/bus

@@ -18,7 +18,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x # go.mod names the oldest patch that works
+          go-version: 1.27.x # go.mod names the oldest patch that works
           check-latest: true
           cache: false
       - run: go run golang.org/x/vuln/cmd/govulncheck@latest -tags cuda ./...

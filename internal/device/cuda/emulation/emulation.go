@@ -86,7 +86,7 @@ func build(kernels string, link ...string) (string, error) {
 		if source == kernels {
 			headers = append(headers, others...)
 		}
-		object, err := compile(cache, append(headers, source), "-c", "-std=c++17", "-O2", "-ffp-contract=off", "-fno-math-errno", "-fPIC", "-fvisibility=hidden",
+		object, err := compile(cache, append(headers, source), "-c", "-std=c++23", "-O2", "-ffp-contract=off", "-fno-math-errno", "-fPIC", "-fvisibility=hidden",
 			"-fsanitize=alignment", "-fno-sanitize-recover", "-DEMULATED", "-I"+here, "-I"+shared, "-x", "c++", source)
 		if err != nil {
 			return "", err
