@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/table"
 	"github.com/dploda/dploda/internal/regions"
 )
 
@@ -161,7 +162,8 @@ func (u *Units) restrictedTo(images []int) *Units {
 var ownUnitName = regexp.MustCompile(`^own-[0-9a-f]{32}$`)
 
 // Identifiers returns, for each image, the name by which its unit is known in any later data set.
-// It is "" where the data name none: a path may be another person's next time.
+// It is "" where the data name none: a path may be another person's next time. Names are folded,
+// since the next export may write the patient 0042 as 42 or 42.0.
 func (g Grouping) Identifiers(o *Opened) ([]string, error) {
 	if g == (Grouping{}) {
 		return make([]string, o.Len()), nil
@@ -170,6 +172,8 @@ func (g Grouping) Identifiers(o *Opened) ([]string, error) {
 	for i, name := range names {
 		if ownUnitName.MatchString(name) {
 			names[i] = ""
+		} else {
+			names[i] = "=" + table.Fold(table.ClassName(name)) // "0" folds to nothing
 		}
 	}
 	return names, err

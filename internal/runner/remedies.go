@@ -103,20 +103,26 @@ func remedyForBudget(err error, p *prepared, state string) error {
 	return admission.WithEarlierRuns(err, view, p.Plan)
 }
 
-// remedyForOtherImages names the earlier manifest that the run began with, if there is one.
+// remedyForOtherImages names the earlier manifest or cohort's list that the run began with, if there is one.
 func remedyForOtherImages(id *rundir.Identity, source rundata.Source, beginAnew string) string {
 	spec := *source.Spec
-	if spec.Data.Manifest == "" {
+	if spec.Data.Manifest == "" && spec.Data.Cohort == "" {
 		return "restore the data folder, or " + beginAnew
 	}
 	folder, _ := inputs.Folder(spec.Data, source.Folder) // the images were read from it
-	current := inputs.ManifestFile(spec.Data, folder)
+	lists := inputs.Source(spec.Data, folder)
 	source.Spec = &spec
-	for _, spec.Data.Manifest = range inputs.EarlierManifests(current) {
-		if data, err := source.Open(); err == nil && bytes.Equal(data.Train.Fingerprint(id.DataKey), id.Fingerprint) {
-			return fmt.Sprintf("its manifest has been written again since. To resume it at no further ε, copy %s back to %s",
-				spec.Data.Manifest, current)
+	for key, current := range map[*string]string{&spec.Data.Manifest: lists.Layout.Manifest, &spec.Data.Cohort: lists.Cohort} {
+		if current == "" {
+			continue
 		}
+		for _, *key = range inputs.EarlierManifests(current) {
+			if data, err := source.Open(); err == nil && bytes.Equal(data.Train.Fingerprint(id.DataKey), id.Fingerprint) {
+				return fmt.Sprintf("its manifest has been written again since. To resume it at no further ε, copy %s back to %s",
+					*key, current)
+			}
+		}
+		*key = current
 	}
 	return "restore the data folder and the manifest, or " + beginAnew
 }

@@ -1,6 +1,7 @@
 package cohort
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/dploda/dploda/dataset"
@@ -13,13 +14,11 @@ import (
 // register is what the state folder knows of a domain's cohorts.
 type register struct {
 	cohorts map[tags.Tag][]int // of each image and each unit's name
-	// nameless are the images that only their pixels tell, since no run knew their units' names.
-	nameless map[tags.Tag]bool
+	named   map[tags.Tag]bool  // for each image, whether some run that read it had units with names
 }
 
 func newRegister(cohorts []ledger.DomainView, stored map[ledger.VersionID][]tags.Tag) register {
 	r := register{map[tags.Tag][]int{}, map[tags.Tag]bool{}}
-	var named []tags.Tag
 	for _, d := range cohorts {
 		_, number := domain.SplitCohort(d.Register.Domain)
 		for _, version := range d.Versions {
@@ -31,15 +30,9 @@ func newRegister(cohorts []ledger.DomainView, stored map[ledger.VersionID][]tags
 			}
 			images := tags.Images(all)
 			for _, tag := range images {
-				r.nameless[tag] = true
-			}
-			if len(images) < len(all) {
-				named = append(named, images...)
+				r.named[tag] = r.named[tag] || len(images) < len(all)
 			}
 		}
-	}
-	for _, tag := range named {
-		delete(r.nameless, tag)
 	}
 	return r
 }
@@ -59,13 +52,26 @@ func (u *unit) trains() bool { return u.images[dataset.Train] != nil }
 
 // census holds a folder's units against a register.
 type census struct {
-	units   []*unit
-	named   map[string]*unit // a name may occur in both splits
-	missing int              // of the register's nameless images
+	units []*unit
+	named map[string]*unit // a name may occur in both splits
+	// gone is register.named without the images that the folder still has.
+	gone map[tags.Tag]bool
+	// renamed says that some image of a run with names now has a unit whose name no run knew.
+	renamed bool
+}
+
+// mayHideUnits reports whether an earlier image is gone whose unit no name would tell if it came back.
+func (c *census) mayHideUnits() bool {
+	for _, named := range c.gone {
+		if !named || c.renamed {
+			return true
+		}
+	}
+	return false
 }
 
 func takeCensus(r Request, key []byte, known register) (*census, error) {
-	c := &census{named: map[string]*unit{}}
+	c := &census{named: map[string]*unit{}, gone: maps.Clone(known.named)}
 	g, err := inputs.Grouping(r.Data, r.Folder)
 	if err != nil {
 		return nil, err
@@ -81,11 +87,10 @@ func takeCensus(r Request, key []byte, known register) (*census, error) {
 	if test, err := r.Reader.Test(r.Data, r.Folder); err == nil {
 		_ = c.add(test.(*dataset.Opened), dataset.Test, g, key, known)
 	}
-	c.missing = len(known.nameless)
 	return c, nil
 }
 
-// add enters the units of a split, and strikes its images off the register's nameless ones.
+// add enters the units of a split, and strikes its images off those that are gone.
 func (c *census) add(o *dataset.Opened, split dataset.Split, g dataset.Grouping, key []byte, known register) error {
 	units, err := g.Of(o)
 	if err != nil {
@@ -106,16 +111,19 @@ func (c *census) add(o *dataset.Opened, split dataset.Split, g dataset.Grouping,
 			u = &unit{images: dataset.Cohort{}}
 			c.units = append(c.units, u)
 		}
+		var byName []int
 		if name != "" {
 			c.named[name] = u
-			u.cohorts = append(u.cohorts, known.cohorts[tags.OfName(key, name)]...)
+			byName = known.cohorts[tags.OfName(key, name)]
 		}
+		u.cohorts = append(u.cohorts, byName...)
 		for _, image := range units.Images(i) {
 			u.images[split] = append(u.images[split], o.Path(int(image)))
-			delete(known.nameless, tagged[image].Stored)
+			delete(c.gone, tagged[image].Stored)
 			for _, tag := range tagged[image].Likenesses {
 				u.cohorts = append(u.cohorts, known.cohorts[tag]...)
-				delete(known.nameless, tag)
+				c.renamed = c.renamed || known.named[tag] && byName == nil
+				delete(c.gone, tag)
 			}
 		}
 		u.cohorts = slices.Compact(slices.Sorted(slices.Values(u.cohorts)))

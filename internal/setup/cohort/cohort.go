@@ -32,7 +32,7 @@ type Request struct {
 // Choice is the cohort of a run.
 type Choice struct {
 	Domain string         // privacy.domain
-	Images dataset.Cohort // nil: all of the folder
+	Images dataset.Cohort // nil, for all of the folder, while the domain has one cohort
 	Units  int            // among the training images in Images
 	Notes  []string       // for the owner alone
 }
@@ -75,7 +75,8 @@ func Choose(r Request) (*Choice, error) {
 	if note != "" {
 		choice.Notes = append(choice.Notes, note)
 	}
-	if slices.ContainsFunc(c.units, func(u *unit) bool { return !u.mayJoin(number) }) {
+	// The config is published, so whether it has a list must not tell that some unit has returned.
+	if number > 1 || len(cohorts) > 1 {
 		choice.Images = c.images(number)
 		choice.Notes = append(choice.Notes, fmt.Sprintf(
 			"the run reads cohort %d alone: %s, which --nominal-size should count. It leaves out %s of other cohorts, with any new images of theirs",
@@ -96,10 +97,10 @@ func (c *census) choose(r Request) (number int, note string) {
 	}
 	news := terminal.Count(fresh, noun(r.Data))
 	switch {
-	case fresh == c.training() || c.missing > 0:
+	case fresh == c.training() || c.mayHideUnits():
 		// A converted or scaled image has other pixels, and would pay a second time in a new cohort.
 		return number, fmt.Sprintf("no run has read %s here, but images of earlier runs are gone or have changed. "+
-			"If these are other people's, and no converted copies, --cohort %d gives them a budget of their own", news, next)
+			"If these are other people's, and neither renamed nor converted, --cohort %d gives them a budget of their own", news, next)
 	case 4*fresh < r.Data.NominalSize:
 		return number, fmt.Sprintf("no run has read %s here. For a run on them alone, with a budget of their own, "+
 			"give a --nominal-size near their number", news)

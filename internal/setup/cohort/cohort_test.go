@@ -136,7 +136,9 @@ func TestAGrownFolderGivesItsNewUnits(t *testing.T) {
 	}{
 		"a patient returns":            {byPatient, byPatient, first + " ann/2=x dee/1=d dee/2=e", 0, "d@2", "dee/1+dee/2"},
 		"with new files alone":         {byPatient, byPatient, "ann/7=x bob/1=b dee/1=d", 0, "d@2", "dee/1"},
-		"under another name":           {byPatient, byPatient, "bob/1=b dee/1=d zoe/8=a zoe/9=x", 0, "d@2", "dee/1"},
+		"under another name":           {byPatient, byPatient, "bob/1=b cy/1=c dee/1=d zoe/8=a zoe/9=x", 0, "d@2", "dee/1"},
+		"in another spelling":          {byPatient, byPatient, "A-NN/7=x bob/1=b dee/1=d", 0, "d@2", "dee/1"},
+		"all have new names":           {byPatient, byPatient, "p1/2=x p2/1=b p3/1=c", 0, "d", "p1/2 p2/1 p3/1"},
 		"a reused file name":           {byImage, byImage, "ann/1=d bob/1=b cy/1=c cy/2=a", 0, "d@2", "ann/1"},
 		"nothing is new":               {byPatient, byPatient, "ann/1=a ann/2=x", 0, "d", "ann/1+ann/2"},
 		"earlier runs knew no names":   {byImage, byPatient, first + " ann/2=x dee/1=d", 0, "d@2", "dee/1"},
@@ -169,6 +171,17 @@ func TestAUnitsCohortDependsOnNoOtherUnit(t *testing.T) {
 		_, data := s.choose(byPatient, folder, 0)
 		if got, want := read(t, data, folder), without("dee/1+dee/2 eve/1"); got != want {
 			t.Errorf("without %s the cohort is %s, want %s", absent, got, want)
+		}
+	}
+}
+
+// A config reaches the raft log, so it must be the same whether or not a patient has returned.
+func TestALaterCohortHasAListWhoeverReturns(t *testing.T) {
+	s := newSite(t)
+	s.run("d", byPatient, folderOf(t, "ann/1=a"))
+	for _, files := range []string{"dee/1=d", "dee/1=d ann/2=x"} {
+		if choice, _ := s.choose(byPatient, folderOf(t, files), 2); !slices.Equal(choice.Images[dataset.Train], []string{"a/dee/1.png"}) {
+			t.Errorf("of %s the list has %v", files, choice.Images)
 		}
 	}
 }
