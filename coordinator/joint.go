@@ -39,7 +39,7 @@ func round(run ledger.RunView, at sites.Position, state ledger.Hash) sites.Round
 	return sites.Round{Position: at, Without: sites.Set(run.Without), State: sha256.Sum256(append(b, state[:]...))}
 }
 
-// position is that of the step after so many commits.
+// position returns the position of the step that follows so many commits of a phase.
 func position(phase, commits int) sites.Position {
 	return sites.Position{Phase: uint8(phase), Step: uint32(commits) + 1}
 }
@@ -106,7 +106,7 @@ func (s *privatePhase) part() error {
 	return nil
 }
 
-// barrier is the round before a phase. Its vectors are empty, and so cost nothing.
+// barrier carries out the round before a phase. Its vectors are empty, and so cost nothing.
 func (s *privatePhase) barrier(ctx context.Context, phase int) error {
 	q := s.request(round(s.view(), sites.Position{Phase: uint8(phase)}, ledger.Hash{}))
 	q.Masked = s.c.sites.Mask(q.Round, nil)

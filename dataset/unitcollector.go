@@ -57,7 +57,7 @@ func (c *collector) add(image, place int, name string) bool {
 	return true
 }
 
-// units are those of the images that have one.
+// units returns the collected units, without the images that have none.
 func (c *collector) units() *Units {
 	without := func(label uint32) bool { return label == noUnit }
 	u := Grouped(slices.DeleteFunc(slices.Clone(c.labels), without))
@@ -130,7 +130,7 @@ var missing = regexp.MustCompile(`(?i)^(#?n/?a|nan|null|none|nil|missing|unknown
 // maxUnitName is the longest name of a unit, in bytes.
 const maxUnitName = 200
 
-// badUnitName is what is wrong with a unit's name.
+// badUnitName says what is wrong with a unit's name, or returns "".
 func badUnitName(name string) string {
 	switch {
 	case name == "":

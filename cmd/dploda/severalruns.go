@@ -31,7 +31,7 @@ func repeatRun(cmd *cobra.Command) *runsFlag {
 	return runs
 }
 
-// fromModels is fromModel for several runs, which share the other flags in files.
+// fromModels calls work on the files of several runs, which share the other flags in files.
 func (f *sampleJobFlags) fromModels(cmd *cobra.Command, runs []string, files sampling.SharedFiles, out string,
 	work func([]sampling.SharedFiles, watch.Observer) (summarized, error)) error {
 	if f.onCluster(cmd) || files.Adapter != "" {

@@ -233,7 +233,7 @@ func (p *proposing) compose(cmd *cobra.Command, settings *config.RunSpec, m *lob
 	return &composed{text, m.Sites, a, m.Differences()}, nil
 }
 
-// agreement is that of a joint run's config, after the downloads that it needs.
+// agreement downloads the models that a joint run's config names, and returns its agreement.
 func (o output) agreement(cmd *cobra.Command, spec *config.RunSpec) (*agreement.Agreement, error) {
 	found := *spec
 	found.Base = disk.Find(spec.Base, spec.Data.Beside)

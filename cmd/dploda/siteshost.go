@@ -195,7 +195,7 @@ func (f *hostFlags) terms(run [16]byte) lobby.Terms {
 	return t
 }
 
-// offered are the settings without this site's paths.
+// offered returns the settings that the host sends to its guests, without this site's paths.
 func offered(settings *config.RunSpec) *config.RunSpec {
 	joint := new(config.RunSpec)
 	if joint.TakeSettings(settings); !portable(joint.Base) {

@@ -157,7 +157,7 @@ func newComparison(demand, supply []Event, a Adjacency) (*comparison, error) {
 	return c, nil
 }
 
-// slack is Slack with a further Gaussian mechanism on either side.
+// slack computes Slack with a further Gaussian mechanism on either side, each given by its μ².
 func (c *comparison) slack(demanded, supplied float64) float64 {
 	supplied += c.supply.mu2
 	if (demanded+c.demand.unsampled)*(1+gaussianRounding) <= supplied {

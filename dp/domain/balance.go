@@ -119,7 +119,7 @@ func mu2Of(epsilon, delta float64) float64 {
 	return gaussianBeside(nil, epsilon, delta, account.AddRemove)
 }
 
-// epsilonOf is the inverse of mu2Of.
+// epsilonOf returns the ε at δ of the Gaussian mechanism with this μ².
 func epsilonOf(mu2, delta float64) (float64, error) {
 	return epsilon(Cases{{account.Gaussian(mu2, account.AddRemove)}}, delta, ledger.AddRemove)
 }

@@ -21,7 +21,7 @@ func CohortName(domain string, cohort int) string {
 	return fmt.Sprintf("%s@%d", domain, cohort)
 }
 
-// SplitCohort is the inverse of CohortName.
+// SplitCohort returns the domain and the cohort's number in a name that CohortName has made.
 func SplitCohort(name string) (domain string, cohort int) {
 	domain, number, _ := strings.Cut(name, "@")
 	if cohort, err := strconv.Atoi(number); err == nil && cohort > 1 && CohortName(domain, cohort) == name {

@@ -108,7 +108,7 @@ func marginOf(view ledger.View, d ledger.DomainView) (float64, error) {
 	return least, nil
 }
 
-// baseDelta is the δ within which the declared runs and the base must stay. It does not depend on
+// baseDelta returns the δ within which the declared runs and the base must stay. It does not depend on
 // the allowance, so that nobody can trade one for the other after seeing an output.
 func baseDelta(b ledger.Budget) float64 {
 	return b.Delta() * (1 - ledger.MaxAllowance*ledger.SlackUnit)

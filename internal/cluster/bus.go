@@ -249,7 +249,7 @@ func hasEnded(server bus.Managed) bool {
 	}
 }
 
-// endsSoon is hasEnded for a job that has failed, which may notice a moment earlier that the bus is gone.
+// endsSoon reports whether the server ends within a second: a failed job may notice first that the bus is gone.
 func endsSoon(server bus.Managed) bool {
 	select {
 	case <-server.Ended():

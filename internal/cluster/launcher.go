@@ -60,7 +60,7 @@ func runSpec(j jobs.Job) (*config.RunSpec, error) {
 	return config.ParseRun("job "+j.Name, []byte(j.Config), nil)
 }
 
-// pretrainSpec is runSpec for a pre-training.
+// pretrainSpec parses a pre-training's resolved config.
 func pretrainSpec(j jobs.Job) (*config.PretrainSpec, error) {
 	return config.ParsePretrain("job "+j.Name, []byte(j.Config), nil)
 }

@@ -19,7 +19,7 @@ func backslash(escape string) string {
 	return "between double quotation marks a backslash begins an escape, here " + escape + ": put Windows paths between single ones"
 }
 
-// escape is the first escape in a text between double quotation marks that nobody means: one
+// escape returns the first escape in a double-quoted text that nobody means: one
 // for a character that no config needs, or one without its digits, for which the library
 // makes up a character. "C:\Patients" and "D:\new" hold one each.
 func (d *document) escape(at *token.Token) string {
@@ -38,7 +38,7 @@ func (d *document) escape(at *token.Token) string {
 	return ""
 }
 
-// quoted is a text between double quotation marks as the file has it, which the library does
+// quoted returns a text between double quotation marks as the file has it, which the library does
 // not keep.
 func (d *document) quoted(at *token.Position) string {
 	if d.wide.number != at.Line { // a line may hold thousands of texts

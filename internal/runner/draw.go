@@ -118,7 +118,7 @@ type drawing struct {
 // mostPartImages bounds a part of single images; on a GPU two groups of lanes do, if these are more.
 const mostPartImages = 256
 
-// gpuStreams are those of a GPU's worker, however many threads fill them.
+// gpuStreams is the number of streams of a GPU's worker, however many threads fill them.
 const gpuStreams = 2
 
 // sizes returns those of the parts for a worker of some device type.

@@ -146,7 +146,7 @@ func (j *ledSampleJob) hire(job tasks.ReleasedJob, kind string) error {
 	return nil
 }
 
-// drawRemotely is a sampling.Remote.
+// drawRemotely draws the images that a set lacks on the workers. It implements sampling.Remote.
 func (j *ledSampleJob) drawRemotely(
 	ctx context.Context, g *sampler.Generator, recipe results.Recipe, files map[string][]byte, set *parts.Images,
 ) (string, error) {
@@ -176,7 +176,7 @@ func (j *ledSampleJob) drawRemotely(
 	return ledger.Arithmetic(slices.Sorted(maps.Keys(set.Kinds()))), nil
 }
 
-// fitRemotely is a retrain.Fitter that trains on the workers, with replicated checkpoints.
+// fitRemotely trains on the workers, with replicated checkpoints. It implements retrain.Fitter.
 func (j *ledSampleJob) fitRemotely(ctx context.Context, settings *phase.Run, folder string) (*evaluate.Result, error) {
 	if j.Training != nil {
 		j.Training()

@@ -20,7 +20,7 @@ func (r *Plan) CheckEncoder(began *rundir.Identity) error {
 	return nil
 }
 
-// CheckEncoderOf is CheckEncoder for the run in a folder, unless that is a copy without private/.
+// CheckEncoderOf refuses another encoder than that of the run in a folder. A copy without private/ passes.
 func (r *Plan) CheckEncoderOf(folder string) error {
 	if began, ok := rundir.ReadIdentity(folder); ok {
 		return r.CheckEncoder(&began)

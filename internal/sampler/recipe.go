@@ -40,7 +40,7 @@ type Recipe struct {
 // RecipeFormat is its version.
 const RecipeFormat = 1
 
-// Encode is the recipe as the adapter's metadata hold it.
+// Encode returns the recipe as the adapter's metadata hold it.
 func (r *Recipe) Encode() (string, error) {
 	content, err := json.Marshal(r)
 	return string(content), err
@@ -91,7 +91,7 @@ func (r *Recipe) AddFile(name, hash string) {
 	r.Files[name] = hash
 }
 
-// Hashes has the SHA-256 of every file that sampling needs beside the adapter, by its name in share/.
+// Hashes returns the SHA-256 of every file that sampling needs beside the adapter, by its name in share/.
 func (r *Recipe) Hashes() map[string]string {
 	hashes := map[string]string{"prototypes.safetensors": r.Prototypes}
 	if r.Mixture != nil {
@@ -105,7 +105,7 @@ func (r *Recipe) Hashes() map[string]string {
 	return hashes
 }
 
-// Times is the time range.
+// Times returns TimeRange as a diffusion.Range.
 func (r *Recipe) Times() diffusion.Range {
 	return diffusion.Range{From: r.TimeRange[0], To: r.TimeRange[1]}
 }

@@ -63,7 +63,7 @@ type Interval [2]float64
 // IntervalZ is the quantile of the normal distribution for an Interval.
 const IntervalZ = 2.576
 
-// String is the interval in whole percent, rounded outward.
+// String formats the interval in whole percent, rounded outward.
 func (i Interval) String() string {
 	return fmt.Sprintf("%.0f to %.0f %%", math.Floor(100*i[0]), math.Ceil(100*i[1]))
 }
@@ -71,7 +71,7 @@ func (i Interval) String() string {
 // leastUnits is how many standard deviations of its noise the released number of units must be.
 const leastUnits = 3
 
-// MinUnits is the number of units from which a class is measured.
+// MinUnits returns the number of units from which a class is measured.
 func (c *ScoreByClass) MinUnits() float64 { return leastUnits * c.Noise }
 
 // NewScore takes the accuracy from a released count; the true number of units is private.
@@ -92,7 +92,7 @@ func withError(share, deviation float64, interval *Interval) string {
 	return fmt.Sprintf("%s ± %.1f", Percent(share), 100*deviation)
 }
 
-// Sentence is the recall in a few words.
+// Sentence states the recall in a few words.
 func (c NoisyRecall) Sentence() string {
 	if c.Recall == nil {
 		return "too few units for the noise"
@@ -103,7 +103,7 @@ func (c NoisyRecall) Sentence() string {
 // Balanced reports whether the score has a balanced accuracy.
 func (s *Score) Balanced() bool { return s.ByClass != nil && s.ByClass.BalancedAccuracy != nil }
 
-// Sentence is the score in a few words: the balanced accuracy if there is one, else the plain one.
+// Sentence states the score in a few words: the balanced accuracy if there is one, else the plain one.
 func (s *Score) Sentence() string {
 	if !s.Balanced() {
 		return s.AccuracySentence()
@@ -124,7 +124,7 @@ func (s *Score) source() string {
 	return "by a noisy count"
 }
 
-// AccuracySentence is the plain accuracy beside that of the best constant answer.
+// AccuracySentence states the plain accuracy beside that of the best constant answer.
 func (s *Score) AccuracySentence() string {
 	if s.Accuracy == nil {
 		return "too few held-out units for the noise of their count"
@@ -155,7 +155,7 @@ func (s *Score) beats(majority float64) bool {
 	return s.Accuracy != nil && *s.Accuracy-majority > 3.5*s.Error/math.Hypot(*s.Accuracy, 1-*s.Accuracy)
 }
 
-// halfway is the balanced accuracy between that of a constant answer and no error.
+// halfway returns (1 + 1/m)/2 for m measured classes: midway between a constant answer and no error.
 func (c *ScoreByClass) halfway() float64 { return (1 + 1/float64(c.Measured)) / 2 }
 
 // Poor reports that the score is nearer to that of a constant answer than to no error.

@@ -24,7 +24,7 @@ type Position struct {
 	Step  uint32
 }
 
-// Compare is like cmp.Compare.
+// Compare orders positions by phase, and then by step.
 func (p Position) Compare(q Position) int {
 	return cmp.Or(cmp.Compare(p.Phase, q.Phase), cmp.Compare(p.Step, q.Step))
 }

@@ -126,7 +126,7 @@ func newSource(runs []*Statement) (source Source) {
 	return source
 }
 
-// Summary is the statement in a sentence or two.
+// Summary states the guarantee in a sentence or two.
 func (c *Combined) Summary() string {
 	if len(c.Sources) > 1 {
 		return fmt.Sprintf("No one ledger has all these runs, so their ε add up for any %s that several have read: %s. "+

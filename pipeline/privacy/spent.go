@@ -8,7 +8,7 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 )
 
-// ShowDomain is DescribeDomain for a domain's owner: it adds what is left. After a later run a
+// ShowDomain describes a domain to its owner, with what is left of it. After a later run a
 // statement claims the budget alone; here EpsilonSpent is then the part of it that cannot come back.
 func ShowDomain(view ledger.View, d ledger.DomainView) (*Domain, error) {
 	f, err := DescribeDomain(view, d)

@@ -52,11 +52,11 @@ type Distilled struct {
 	EpsilonAlone *float64 `json:"epsilon_alone"`
 	// Without are the classes that have no such cluster.
 	Without []string `json:"classes_without,omitempty"`
-	// Accuracy is that of the first classifier on these images alone: for data declared public only.
+	// Accuracy is the first classifier's accuracy on these images alone: for data declared public only.
 	Accuracy *float64 `json:"accuracy,omitempty"`
 }
 
-// Sentence is the count for people.
+// Sentence states the count for people.
 func (d *Distilled) Sentence() string {
 	text := fmt.Sprintf("%d of the images, the first of their classes, are painted from %d released cluster means.", d.Images, d.Clusters)
 	if len(d.Without) > 0 {

@@ -108,7 +108,7 @@ func savePipeline(folder string, b *pretrained.Base, run *sharedModel) error {
 	return nil
 }
 
-// Exports are the links' parts of an export.
+// Exports returns the links' parts of an export.
 func (m *sharedModel) Exports() (exports []sampler.Export) {
 	for _, link := range sampler.Links[sampler.Exporter](m.linked) {
 		exports = append(exports, link.Export(m.linked))
@@ -153,7 +153,7 @@ func ownPipeline(b *pretrained.Base) bool {
 	return b.Autoencoder == nil && b.Traits.Unshuffle == 1 && !b.PrototypeChannel() && b.Config.NumClassEmbeds == 0
 }
 
-// pipelineIndex is model_index.json: which class draws, of which parts, with which settings.
+// pipelineIndex returns the content of model_index.json: which class draws, of which parts, with which settings.
 func pipelineIndex(b *pretrained.Base, run *sharedModel) map[string]any {
 	index := map[string]any{
 		"_class_name": "DDIMPipeline",

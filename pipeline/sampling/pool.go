@@ -55,7 +55,7 @@ type PoolReport struct {
 	Statement *privacy.Combined `json:"statement"`
 }
 
-// Summary is the report for people.
+// Summary formats the report for people.
 func (r *PoolReport) Summary() string {
 	var b strings.Builder
 	for _, s := range r.Shares {

@@ -39,7 +39,7 @@ func animated(content []byte) bool {
 	return false
 }
 
-// pngChunks are the kinds and contents of a PNG file's chunks.
+// pngChunks yields the kinds and contents of a PNG file's chunks.
 func pngChunks(content []byte) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		for rest := content[8:]; len(rest) >= 12; {

@@ -24,7 +24,7 @@ var (
 	bzip2Magic   = regexp.MustCompile(`^BZh[1-9]1AY&SY`)
 )
 
-// Unpacked is a table's name without the ending of its compression.
+// Unpacked returns a table's name without the ending of its compression.
 func Unpacked(name string) string { return packedEnding.ReplaceAllString(name, "") }
 
 // unpack returns any other content as it is. A workbook is a zip file too, so that the name must tell these apart.

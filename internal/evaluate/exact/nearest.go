@@ -131,7 +131,7 @@ func openPublished(folder string, classes []string) (dataset.Dataset, error) {
 	return set, err
 }
 
-// Text is the result for a terminal.
+// Text formats the result for a terminal.
 func (n *Nearest) Text() string {
 	return fmt.Sprintf("%s\n\n%s.\n%s\nLook at %s\n", n.Notice, n.Verdict(), n.Baseline(), n.Page)
 }

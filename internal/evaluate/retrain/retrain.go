@@ -80,7 +80,7 @@ var UsualFormats = []string{sampling.FormatNPZ, sampling.FormatFolder, sampling.
 // Fitter trains a run's first classifier on the synthetic images in a folder.
 type Fitter func(ctx context.Context, run *phase.Run, folder string) (*evaluate.Result, error)
 
-// RunOn is Run on other machines: remote draws the images, and fit trains on them.
+// RunOn retrains on other machines: remote draws the images, and fit trains on them.
 func RunOn(ctx context.Context, opts Options, remote sampling.Remote, fit Fitter, obs watch.Observer) (*Result, error) {
 	share := opts.share()
 	report, run, err := readShared(share)
@@ -199,7 +199,7 @@ func Prepare(run *phase.Run, folder string, obs watch.Observer) (_ dataset.Datas
 	return synthetic, c, nil
 }
 
-// Summary is the result for a terminal.
+// Summary formats the result for a terminal.
 func (r *Result) Summary() string {
 	return fmt.Sprintf("%s: trained for %s on %s, and gets %.1f %% of them right. It cost no ε.\n"+
 		"The run's score is not of this classifier. The owner of the images can measure it, outside ε:\n  dploda accuracy CONFIG --classifier %[1]s\n",

@@ -24,7 +24,7 @@ func estimate(sum []float64, sigma float64, names []string) *section.Score {
 	n := float64(len(names))
 	totalVariance, classVariance := square(sigma/task.ScoreTotalWeight), square(sigma/task.ScoreClassWeight)
 	gain := classVariance / (n*classVariance + totalVariance)
-	// variance is that of a weighted sum of the classes' corrected counts.
+	// variance returns the variance of a weighted sum of the classes' corrected counts.
 	variance := func(weights ...float64) float64 {
 		var sum, squares float64
 		for _, w := range weights {

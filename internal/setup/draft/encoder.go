@@ -31,7 +31,7 @@ func (d *draft) minEncodedSide() int {
 	return minEncodedSide
 }
 
-// minEncoderSteps are more for enlarged thumbnails, whose detail the steps must draw.
+// minEncoderSteps returns the fewest useful steps. Enlarged thumbnails need more, since the steps draw their detail.
 func (d *draft) minEncoderSteps() int {
 	if d.thumbnail != nil {
 		return 16

@@ -66,7 +66,7 @@ func (out *Draft) HasColour() bool {
 	return votes[true] > (1-nearlyAll)*(votes[true]+votes[false])
 }
 
-// classes are those of the synthetic images.
+// classes returns the classes of the synthetic images.
 func (d *draft) classes() []string {
 	if d.sites != nil {
 		return d.sites.Classes
@@ -74,7 +74,7 @@ func (d *draft) classes() []string {
 	return d.found.Classes
 }
 
-// allUnits is the nominal size of all sites.
+// allUnits returns the nominal size of all sites.
 func (d *draft) allUnits() int {
 	if d.sites != nil {
 		return d.sites.Units()

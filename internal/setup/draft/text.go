@@ -44,7 +44,7 @@ type values struct {
 	Settings                   config.RunSpec
 }
 
-// text is the config. It holds no count of images but the nominal size.
+// text returns the config's text, which holds no count of images but the nominal size.
 func (d *draft) text() []byte {
 	var b strings.Builder
 	err := runYAML.Execute(&b, values{
@@ -166,7 +166,7 @@ func (d *Draft) Next(path string, row forecast.Row) string {
 	return d.next(path, verdict, !registered, "run %s")
 }
 
-// NextOnCluster is Next for a cluster with this ledger, which is nil for images declared public.
+// NextOnCluster says what to type next for a cluster with this ledger, which is nil for images declared public.
 func (d *Draft) NextOnCluster(path string, row forecast.Row, l *admission.ClusterLedger) string {
 	verdict, registered := verdictOf(row), false
 	if l != nil {

@@ -38,7 +38,7 @@ func Tune(spec *config.RunSpec, source string) (*config.RunSpec, error) {
 	return spec.WithTuned(tuned)
 }
 
-// TuneForFolder is Tune for a run in a folder. A run that has begun there keeps the values that it stored,
+// TuneForFolder tunes the config of a run in a folder. A run that has begun there keeps the values that it stored,
 // whatever the rules would give today.
 func TuneForFolder(spec *config.RunSpec, source, folder string) (*config.RunSpec, error) {
 	if spec.NeedsTuning() && disk.Exists(folder, "stages", rundir.MarkAdmitted) {

@@ -60,7 +60,7 @@ func (d Data) Noise() *problem.Problem {
 	return nil
 }
 
-// JudgeSmallestClass is the verdict on the noise in the smallest class that has images, and a
+// JudgeSmallestClass returns the verdict on the noise in the smallest class that has images, and a
 // sentence that says it. Both are empty where no phase of the plan forecasts by class.
 func (d Data) JudgeSmallestClass(r *runplan.Plan) (verdict, sentence string) {
 	if len(d.Config.Attributes) > 0 && d.Config.Table.Label == "" { // the one class is no label

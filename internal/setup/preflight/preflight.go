@@ -23,7 +23,7 @@ type Data struct {
 	Images dataset.Dataset
 	Units  *dataset.Units
 	Delta  float64
-	// OtherSitesUnits are those that the other sites of a joint run declare.
+	// OtherSitesUnits is the number of units that the other sites of a joint run declare.
 	OtherSitesUnits int
 	// ParallelCopies are the test images that are also trained on, where ε is spent on both sets in parallel.
 	ParallelCopies int
@@ -89,7 +89,7 @@ func (d Data) Check() (warnings []string, err error) {
 	return warnings, err
 }
 
-// Advise is Check, and also returns the warnings that propose a value, for the command line to name its flag.
+// Advise checks as Check does, and also returns the warnings that propose a value, so that a command names its flag.
 func (d Data) Advise() (warnings []string, advised problem.List, err error) {
 	if opened, ok := d.Images.(*dataset.Opened); ok {
 		d.census = opened.Census(d.Units)

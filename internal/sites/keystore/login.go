@@ -7,7 +7,7 @@ import (
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 
-// LoginFile is where the site keeps its login at the relay. A config would carry it into logs and shared folders.
+// LoginFile returns the path of the site's login at the relay. A config would carry it into logs and shared folders.
 func (s Store) LoginFile() string { return s.path(".login") }
 
 // KeepLogin stores the login that the invitation carried, if there is one.

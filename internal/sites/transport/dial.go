@@ -29,7 +29,7 @@ type dialer struct {
 	websocket *recorder // nil for the schemes nats and tls
 }
 
-// install is the nats.Option for the dialer. NATS secures its own protocol, and the dialer a websocket.
+// install makes NATS use the dialer, as a nats.Option. NATS secures its own protocol, and the dialer a websocket.
 func (d *dialer) install(o *nats.Options) error {
 	o.CustomDialer = d
 	if d.scheme == "nats" || d.scheme == "tls" {

@@ -33,14 +33,14 @@ func (s Spec) thumbnail() device.Shape {
 	return device.Shape{C: s.Channels, H: thumbnailSide, W: thumbnailSide}
 }
 
-// thumbnailUnit is what the way from black to white is in a block.
+// thumbnailUnit returns the distance from black to white in a block's coordinates.
 func (s Spec) thumbnailUnit() float64 {
 	return thumbnailLength / thumbnailContrast / math.Sqrt(float64(s.thumbnail().Len()))
 }
 
 func (s Spec) block() int { return s.Dimensions + s.thumbnail().Len() + 1 }
 
-// LeastCount is the number of images above which a cluster stands clear of noise of such a
+// LeastCount returns the number of images above which a cluster stands clear of noise of such a
 // standard deviation, by four of them.
 func LeastCount(noise float64) float64 { return 4 * noise / countWeight }
 
