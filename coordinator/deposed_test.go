@@ -150,7 +150,7 @@ func TestAnEntryOnAnOlderHeadIsNoDamage(t *testing.T) {
 
 // awaiting is a phase without a ledger that awaits the sum of generation 7 of a Plan.
 func awaiting(m plan.Mechanism, id ledger.PlanID) *privatePhase {
-	s := &privatePhase{mechanism: m, plan: id}
+	s := &privatePhase{mechanism: m, drawn: m, plan: id}
 	s.phaseLoop = newPhaseLoop(s, driver.Driver{Name: m.Phase, Dim: m.Dim}, new(Store), nil, newToy())
 	s.Awaited = 7
 	return s

@@ -31,7 +31,7 @@ func idxFile(kind byte, dims []uint32, data ...byte) []byte {
 
 func gzipped(content []byte) []byte {
 	var b bytes.Buffer
-	z := gzip.NewWriter(&b)
+	z, _ := gzip.NewWriterLevel(&b, gzip.NoCompression) // so that a cut falls where it is meant to
 	z.Write(content)
 	z.Close()
 	return b.Bytes()
@@ -93,7 +93,7 @@ func TestOpenIdxRefuses(t *testing.T) {
 		{"truncated", twoImages[:len(twoImages)-1], twoLabels, "DIR/train-images-idx3-ubyte is not a readable idx file: it is truncated: its header announces 6 bytes and 5 follow"},
 		{"longer", append(bytes.Clone(twoImages), 0), twoLabels, "DIR/train-images-idx3-ubyte is not a readable idx file: it goes on after the 6 bytes that its header announces"},
 		{"oversized", idxFile(0x08, []uint32{1 << 31, 1 << 31, 1 << 31}, 1), twoLabels, "DIR/train-images-idx3-ubyte is not a readable idx file: its header announces more than 17179869184 bytes"},
-		{"truncated gzip", gzipped(twoImages)[:30], twoLabels, "DIR/train-images-idx3-ubyte is not a readable idx file: it is truncated: its header announces 6 bytes and 3 follow"},
+		{"truncated gzip", gzipped(twoImages)[:10+5+16+3], twoLabels, "DIR/train-images-idx3-ubyte is not a readable idx file: it is truncated: its header announces 6 bytes and 3 follow"},
 		{"gzip without checksum", cut(gzipped(twoImages), 4), twoLabels, "DIR/train-images-idx3-ubyte is not a readable idx file: it is truncated: its checksum is missing"},
 		{"gzip with false checksum", flip(gzipped(twoImages), 6), twoLabels, "DIR/train-images-idx3-ubyte is not a readable idx file: gzip: invalid checksum"},
 		{"labels as images", twoLabels, twoLabels, "DIR/train-images-idx3-ubyte does not hold grey images: it has 1-dimensional unsigned bytes"},

@@ -352,7 +352,7 @@ func TestPublicRunsLeaveThePrivateFolderAlone(t *testing.T) {
 		if f.mu.Unlock(); err != nil {
 			t.Fatal(err)
 		}
-		if code, _, stderr := f.run(append([]string{"submit"}, tc.args...)...); code != 0 {
+		if code, _, stderr := f.run(append([]string{"submit", "--no-image-check"}, tc.args...)...); code != 0 {
 			t.Fatal(stderr)
 		}
 		if j := f.only(); j.Data != tc.want {

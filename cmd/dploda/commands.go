@@ -34,8 +34,8 @@ func addCommands(root *cobra.Command) {
 	add(computing(newAudit()), "audit --quick")
 
 	add = group(root, "Several sites")
-	add(newSites(), "sites trial", "sites host pictures --site north --sites 3 --relay ws://LOGIN@relay:7500 --nominal-size 1500",
-		"sites join pictures --site south --nominal-size 900 # with $DPLODA_INVITATION", "sites approve run.yaml", "sites allow run.yaml",
+	add(newSites(), "sites trial", "sites host images --site north --sites 3 --relay ws://LOGIN@relay:7500 --nominal-size 1500",
+		"sites join images --site south --nominal-size 900 # with $DPLODA_INVITATION", "sites approve run.yaml", "sites allow run.yaml",
 		"sites rename run.yaml tumor=tumour", "sites continue run.yaml --without east", "sites withdraw run.yaml")
 	add(newRelay(), "relay --listen 0.0.0.0:7500")
 

@@ -200,9 +200,6 @@ func (f *submitFlags) readRun(cmd *cobra.Command, path string, q *submission) (e
 	if _, err := f.download(cmd, &q.spec.Base, hub.Base); err != nil {
 		return err
 	}
-	if q.base, err = pretrained.Open(q.spec.Base, path); err != nil {
-		return err
-	}
 	if q.encoder, err = f.openGuide(cmd, q.spec); err != nil {
 		return err
 	}
@@ -210,6 +207,9 @@ func (f *submitFlags) readRun(cmd *cobra.Command, path string, q *submission) (e
 		return err
 	}
 	f.tellOverrides(cmd, q.spec.Overrides)
+	if q.base, err = pretrained.Open(q.spec.Base, path); err != nil {
+		return err
+	}
 	named := *q.spec
 	if q.encoder != nil {
 		named.NameEncoder(q.encoder.Hash().Name())

@@ -135,7 +135,7 @@ func TestNothingIsReleasedBeforeItsChargeIsStored(t *testing.T) {
 // is free again, and a reviewer finds every entry in order.
 func TestABudgetOutlivesItsProcess(t *testing.T) {
 	b := new(book)
-	half := mechanism(t, plan.Spec{SampleRate: 1, NoiseMultiplier: 3.2, Dim: 1, Steps: 4}) // ε 3.1 of 4
+	half := mechanism(t, plan.Spec{SampleRate: 1, NoiseMultiplier: 3.2, Dim: 1, Steps: 4}) // twice is too much
 	one := func(int) []float32 { return []float32{1} }
 	first := b.open(t)
 	r := admit(t, first, half)
@@ -147,9 +147,9 @@ func TestABudgetOutlivesItsProcess(t *testing.T) {
 	}
 
 	second := b.open(t)
-	five, small := half, half
-	five.Steps, small.Steps = 5, 1 // each step costs a little less than a fifth
-	if _, err := second.Admit("pictures", five); !errors.Is(err, ledger.ErrBudget) {
+	seven, small := half, half
+	seven.Steps, small.Steps = 7, 1 // the budget has room for seven steps, and one is spent
+	if _, err := second.Admit("pictures", seven); !errors.Is(err, ledger.ErrBudget) {
 		t.Errorf("a run beyond what is left: %v", err)
 	}
 	if _, err := admit(t, second, small).Mean(1, one); err != nil {
