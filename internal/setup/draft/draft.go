@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"unicode"
@@ -17,7 +18,9 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/pretraining/denoise"
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/setup/cohort"
 	"github.com/dploda/dploda/internal/storage/disk"
@@ -175,6 +178,9 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	if err := denoise.CheckAssumed(ctx, d.base, choice.Current(), runtime.NumCPU()); err != nil {
+		return nil, terminal.Usage(err)
 	}
 	out := &Draft{Image: d.base.Traits.Image, BaseName: d.BaseName, Hint: d.encoderHint(), Found: d.found, Box: d.box, surveyed: &surveyed}
 	if out.Spec, err = d.parse(); err != nil {

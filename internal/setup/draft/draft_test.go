@@ -380,6 +380,22 @@ func TestTheConfigSaysWhatIsRecommended(t *testing.T) {
 	}
 }
 
+// The general base predicts v. Saved without what says so, it would be taken to predict the noise.
+func TestDraftRefusesAWronglyAssumedBase(t *testing.T) {
+	t.Parallel()
+	images, folder := t.TempDir(), t.TempDir()
+	for i := range 40 {
+		writePNG(t, filepath.Join(images, fmt.Sprint(i%2), fmt.Sprint(i, ".png")), 16, 16, false, uint8(i))
+	}
+	base, err := pretrained.Load(pretrained.General)
+	must(t, err)
+	must(t, base.Base.Save(folder))
+	_, err = New(t.Context(), images, Options{Epsilon: 8, Nominal: 40, Base: folder, Method: methodLoDA})
+	if err == nil || !strings.Contains(err.Error(), "better as v_prediction") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestDraftRefuses(t *testing.T) {
 	t.Parallel()
 	many := filepath.Join(t.TempDir(), "many")
