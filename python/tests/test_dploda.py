@@ -15,7 +15,7 @@ import numpy as np
 STORE = Path(__file__).resolve().parents[2] / "testdata/releases/cb31c6a/store.tar.xz"
 
 CONFIG = """
-data: {kind: folder, nominal_size: 320, class_names: [bar, cross, ring, square]}
+data: {kind: folder, nominal_size: 320, class_names: [bar, cross, ring, square], skip_checks: [noise]}
 base: builtin:demo
 privacy: {domain: pictures, epsilon: 2, delta: 1e-5}
 adapter: {kind: loda, rank: 1, targets: [conv]}
@@ -61,11 +61,15 @@ class Test(unittest.TestCase):
             share.dataset("soft")
 
     def test_several_shares(self) -> None:
-        one = self.stored("finished")
-        both = dploda.Share([one.folder, one.folder], one.ledger)
+        config, state = self.work / "several.yaml", self.work / "several"
+        config.write_text(CONFIG)
+        dploda.command("domain", "register", "pictures", "--epsilon", 4, "--delta", 1e-5, "--state", state)
+        first, second = [dploda.run(config, self.work / out, "--data", self.site / "images/pictures", "--state", state, "--page", "off") for out in "12"]
+        both = dploda.Share([first.folder, second.folder], second.ledger)
         self.assertEqual(len(both.verify()["shares"]), 2)
+        self.assertEqual(both.sample(8, steps=2)[0].shape, (8, 28, 28, 1))
         with self.assertRaisesRegex(dploda.Error, "given twice"):
-            both.sample(2, base=self.site / "base")
+            dploda.Share([first.folder, first.folder]).sample(2)
         with self.assertRaisesRegex(TypeError, "open one of them"):
             both.samples()
 

@@ -30,6 +30,8 @@ class TestProblems(Case):
         self.assertEqual(error.checks, ("copies",))
         self.assertRegex(str(error), '(?s)groups=.*skip_checks="copies"')
         self.assertIn("unless this is mended", str(self.synthesizer().preview(images, LABELS).warnings))
+        overruled = self.synthesizer(data__skip_checks=["copies"]).preview(images, LABELS, skip_checks="noise")
+        self.assertNotIn("unless this is mended", str(overruled.warnings))
 
     def test_noise_is_refused_before_the_domain_has_a_budget(self) -> None:
         error = self.refused(self.synthesizer(data__skip_checks=None), IMAGES, LABELS)

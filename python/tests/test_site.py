@@ -15,6 +15,7 @@ IMAGES = np.random.default_rng(2).integers(0, 256, (2, 120, 28, 28), dtype=np.ui
 LABELS = np.arange(120) % 2
 PATIENTS = [f"secret-{i // 2}" for i in range(120)]
 CLASSES = {"north": ["cyst", "tumour"], "south": ["clear", "tumor"]}
+EPSILON = {"north": 2, "south": 3}
 OWN: dict[str, Any] = {"nominal_size": 60, "progress": False, "data__skip_checks": ["noise"], "evaluate": {"classifiers": []}}
 JOINT: dict[str, Any] = {"base": "builtin:demo", "finetune": {"batch": 8, "steps": 3}, "sample": {"images": 6, "steps": 2}}
 PATIENCE = 120  # seconds
@@ -43,7 +44,7 @@ class TestSite(Case):
             process.wait()
 
     def site(self, site: str, **changes: Any) -> dploda.Site:
-        keys: dict[str, Any] = {"epsilon": 2, "class_names": CLASSES[site]} | OWN | (JOINT if site == "north" else {}) | changes
+        keys: dict[str, Any] = {"epsilon": EPSILON[site], "class_names": CLASSES[site]} | OWN | (JOINT if site == "north" else {}) | changes
         return dploda.Site("cells", site=site, state=self.work / site, **keys)
 
     def relay(self) -> str:
@@ -63,7 +64,7 @@ class TestSite(Case):
     def join(self, **changes: Any) -> dploda.Agreement:
         return self.pool.submit(self.site("south", **changes).join, IMAGES[1], LABELS, PATIENTS, invitation=self.invitation, names={"tumor": "tumour"}).result(PATIENCE)
 
-    def fit(self, site: str) -> "Future[dploda.Site]":
+    def fit(self, site: str) -> Future[dploda.Site]:
         return self.pool.submit(self.site(site).fit, IMAGES[int(site == "south")], LABELS, PATIENTS)
 
     def test_two_sites_learn_one_model_in_spite_of_a_kill(self) -> None:
@@ -79,6 +80,7 @@ class TestSite(Case):
             self.fit("south").result(PATIENCE)
         for site in CLASSES:
             self.assertTrue(self.site(site).approve(agreement.code.lower()).approved)
+            self.assertAlmostEqual(self.site(site).budget().epsilon, EPSILON[site])
 
         alone, deadline = self.fit("south"), time.monotonic() + PATIENCE
         while "waiting for site north" not in self.stderr.getvalue():

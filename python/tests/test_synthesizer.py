@@ -141,7 +141,7 @@ class Runs(Case):
         for images, labels in (paths, LABELS), (self.work / "files", None):
             preview = synth.preview(images, labels, contact_sheet=labels is None)
             self.assertEqual((preview.class_names, preview.unit, preview.plan.steps), (("a", "b", "c"), "image", 2))
-            self.assertRegex(str(preview.warnings), "file names suggest people.*more than once")
+            self.assertRegex(str(preview.warnings), "more than once.*file names suggest people")
             self.assertEqual("<img" in preview._repr_html_(), labels is None)
             self.assertNotRegex(repr(preview) + self.stderr.getvalue(), r"secret|\b120\b")
         self.assertFalse((self.work / "state/ledger").exists())

@@ -18,7 +18,7 @@ OF_LABELS = ("bins", "values", "separator", "empty", "uncertain", "other", "miss
 REPEATED = (*OF_LABELS, "table", "label", "skip_label", "test_table", "class", "test", "ignore", "classes", "annotations", "kind", "box_columns")
 JOINED = {"skip_checks": ",", "skip_dicom": ",", "crop_margins": ",", "resize": "x", "window": ".."}
 
-ABSENT = object()
+ABSENT = sentinel("ABSENT")
 
 
 def lookup(config: Config, key: str) -> Any:
@@ -84,6 +84,8 @@ def refuse_conflicts(declared: Config, domain: str, keys: Config, options: Mappi
         if value is not None and os.environ.get(variable, str(value)) != str(value):
             raise ValueError(f"the environment's {variable} would override the synthesizer's arguments: unset it")
     for name, value in options.items():
+        if name == "skip_checks":  # those of the keyword and of the key add up
+            continue
         for key in [KEYS[name]] if name in KEYS else [f"data.{name}", f"data.transform.{name}"]:
             if value is not None and (other := lookup(keys, key)) not in (ABSENT, value) and not (name == "size" and other and max(other[1:]) == value):
                 raise TypeError(f"the config key {key} would override {name}=: give only one of them")

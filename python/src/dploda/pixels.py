@@ -50,13 +50,13 @@ class Extent(NamedTuple):
     """An array without its pixels."""
 
     shape: tuple[int, ...]
-    dtype: "np.dtype[Any]"
+    dtype: np.dtype[Any]
     low: float
     high: float
     whole: bool
 
     @classmethod
-    def of(cls, image: Any) -> "Extent":
+    def of(cls, image: Any) -> Extent:
         array = as_array(image)
         low, high = float(array.min()), float(array.max())
         if not np.isfinite([low, high]).all():

@@ -32,5 +32,6 @@ def explain(problems: Sequence[Problem]) -> str:
 
 
 def skipped(options: Mapping[str, Any]) -> list[str]:
-    """The checks that the options of `dploda init` overrule."""
-    return str(options.get("skip_checks") or "").replace(",", " ").split()
+    """The checks that the options of `dploda init`, or the keys of a config's section data, overrule."""
+    checks = options.get("skip_checks") or ""
+    return checks.replace(",", " ").split() if isinstance(checks, str) else list(checks)

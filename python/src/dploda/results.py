@@ -22,7 +22,7 @@ class Plan:
     details: dict[str, Any] = field(repr=False, compare=False)  # all of `dploda plan --json`
 
     @classmethod
-    def from_json(cls, forecast: dict[str, Any]) -> "Plan":
+    def from_json(cls, forecast: dict[str, Any]) -> Plan:
         row = forecast["rows"][0]
         return cls(row["epsilon"], forecast["delta"], forecast["unit"], row["verdict"], row["advice"], row.get("problem"),
                    row.get("noise_multiplier"), row.get("steps"), row.get("memory_bytes"), row.get("hours", {}).get("total"),
@@ -64,7 +64,7 @@ class Agreement:
     text: str = field(repr=False, compare=False)
 
     @classmethod
-    def from_json(cls, shown: dict[str, Any], spec: dict[str, Any], text: str) -> "Agreement":
+    def from_json(cls, shown: dict[str, Any], spec: dict[str, Any], text: str) -> Agreement:
         return cls(shown["agreement_code"], shown["approved"], tuple(shown["names"]), shown["trusted"], spec["privacy"]["epsilon"], spec["privacy"]["delta"],
                    shown["epsilon_at_two_sites"], tuple(spec["sites"]["classes"]), shown["gain"], text)
 
@@ -84,7 +84,7 @@ class Budget:
     runs: int
 
     @classmethod
-    def from_json(cls, domain: dict[str, Any]) -> "Budget":
+    def from_json(cls, domain: dict[str, Any]) -> Budget:
         left = domain["left"]["fraction"] if "left" in domain else 0.0  # a public domain serves one run
         return cls(domain["domain"], domain["epsilon"], domain["delta"], domain["epsilon_spent"], left, len(domain["runs"]))
 
@@ -99,7 +99,7 @@ class LabelScore:
     auc_by_class_alone: float | None = None
 
     @classmethod
-    def from_json(cls, row: dict[str, Any]) -> "LabelScore":
+    def from_json(cls, row: dict[str, Any]) -> LabelScore:
         auc = row.get("auc", {})
         return cls(row["verdict"], auc.get("value"), auc.get("error"), row.get("auc_by_class_alone", {}).get("value"))
 
@@ -115,7 +115,7 @@ class DiceScore:
     kinds: dict[str, float | None] = field(default_factory=dict)  # the Dice of each, if there are several
 
     @classmethod
-    def from_json(cls, part: dict[str, Any]) -> "DiceScore":
+    def from_json(cls, part: dict[str, Any]) -> DiceScore:
         dice = part.get("dice", {})
         return cls(part["verdict"], dice.get("value"), dice.get("error"), part.get("dice_of_fixed_mask", {}).get("value"),
                    {kind["name"]: kind.get("dice", {}).get("value") for kind in part.get("kinds", [])})
@@ -135,7 +135,7 @@ class Score:
     interval: tuple[float, float] | None = None  # of accuracy, at 99 %, for the noise and the size of the test set
 
     @classmethod
-    def from_report(cls, report: dict[str, Any]) -> "Score | None":
+    def from_report(cls, report: dict[str, Any]) -> Score | None:
         labels = {row["name"]: LabelScore.from_json(row) for row in report.get("labels", [])}
         dice = DiceScore.from_json(report["segmentation"]) if "segmentation" in report else None
         if "score" not in report:

@@ -35,7 +35,7 @@ class Samples:
     boxes: list[NDArray[np.int64]] | None = None  # of each image, rows of xmin, ymin, xmax, ymax and an index into kinds
 
     @classmethod
-    def read(cls, folder: Path) -> "Samples":
+    def read(cls, folder: Path) -> Samples:
         arrays = formats.read(folder)
         names = arrays["class_names"].tolist() if "class_names" in arrays else None
         samples = cls(arrays["arr_0"], arrays["arr_1"], names, arrays.get("probabilities"))

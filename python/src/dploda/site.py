@@ -40,7 +40,7 @@ class Site(Synthesizer):
         name: of this site's run and data domain. The host's also names the joint run, so the other sites see it.
         site: this site's name, which the others see.
         epsilon, delta: at the host, those of the run. Elsewhere the most that this site approves; delta is 1e-5
-            unless it is given. domain_epsilon states a larger budget for the data domain.
+            unless it is given. epsilon is the budget of a new data domain too, unless domain_epsilon states one.
         nominal_size, class_names: this site's own. The other sites see them.
         **keys: as for Synthesizer, without a cluster. Only the host may set keys that decide the model.
     """
@@ -120,7 +120,7 @@ class Site(Synthesizer):
                 draft.unlink(missing_ok=True)
         return self.agreement()
 
-    def fit(self, images: Any, labels: Any = None, groups: Any = None, **options: Any) -> "Site":
+    def fit(self, images: Any, labels: Any = None, groups: Any = None, **options: Any) -> Site:
         """Trains together with the other sites, and waits for them. It spends epsilon, and resumes like Synthesizer.fit.
 
         Pass the images, labels, groups, masks and boxes as to host or join. Their other options are remembered.
@@ -178,7 +178,8 @@ class Site(Synthesizer):
 
     def _labels(self, samples: Samples) -> NDArray[Any]:
         """An index would not be one into this site's class_names."""
-        return np.array(samples.class_names)[samples.labels]
+        names: NDArray[np.str_] = np.array(samples.class_names)
+        return names[samples.labels]
 
     def _store_invitation(self, invitation: str) -> None:
         (path := self._workspace.folder / "invitation.txt").write_text(invitation + "\n", encoding="utf-8")

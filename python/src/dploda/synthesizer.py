@@ -112,7 +112,7 @@ class Synthesizer:
         self._spec: config.Config | None = None  # for the images that were last passed
 
     def fit(self, images: Any, labels: Any = None, groups: Any = None, *, image_column: str | None = None,
-            masks: Any = None, boxes: Any = None, kinds: Kinds = None, **options: Any) -> "Synthesizer":
+            masks: Any = None, boxes: Any = None, kinds: Kinds = None, **options: Any) -> Synthesizer:
         """Trains on the images, which spends epsilon. Raises Interrupted if a signal stops the run.
 
         Args:
@@ -318,7 +318,7 @@ class Synthesizer:
         labels = self._declared["class"] * 32
         images = np.random.default_rng(0).integers(0, 256, (len(labels), 32, 32, 3), dtype=np.uint8)
         window = {"window": options.pop("window")} if "window" in options else {}
-        download = {} if "hours" in options else {"encoder": "none"}  # the real images may need none
+        download = {} if "hours" in options or self._encoder({}) else {"encoder": "none"}  # the real images may need none
         data = self._stage(images, labels, None, None, {"skip_checks": "nominal_size"} | download | options)
         return dataclasses.replace(data, options=data.options | keywords.as_flags(window, reserved=()))
 
@@ -333,7 +333,9 @@ class Synthesizer:
         draft = self._workspace.folder / f"{draft_name}.yaml"
         base = self._local_base() or self._keys.get("base")
         declared = self._declared | ({} if data.has_classes else {"class": None})
-        options = data.options | {"name": self.name, "base": base or data.options.get("base"), "encoder": self._encoder(data.options)} | declared
+        checks = list(dict.fromkeys(skipped(self._keys.get("data") or {}) + skipped(data.options)))  # init must know those of the config key too
+        options = data.options | declared | {"name": self.name, "base": base or data.options.get("base"), "encoder": self._encoder(data.options),
+                                             "skip_checks": ",".join(checks) or None}
         schema = draft.with_name(".dploda-run.schema.json")
         for earlier in schema, draft.with_suffix(".private.png"):  # init would keep those of another release, and number its own
             earlier.unlink(missing_ok=True)
@@ -345,6 +347,8 @@ class Synthesizer:
         if not self.class_names and "attributes" not in drafted["data"] and not classless:
             raise TypeError("the images have one label, so Synthesizer(...) needs class_names=; if it is a measurement, such as an age, pass bins=[40, 60] instead")
         spec = config.without_none(config.merge(drafted, self._keys | ({"base": drafted["base"]} if base else {})))
+        if checks:
+            spec["data"]["skip_checks"] = checks
         if "guide" in spec and (encoder := drafted.get("guide", {}).get("encoder")):  # with its whole path, or pinned
             spec["guide"]["encoder"] = encoder
         elif "guide" not in drafted and self._keys.get("guide") == {"encoder": None}:
@@ -455,7 +459,8 @@ class Synthesizer:
             if run.get("refused_for_noise"):  # before the domain gets a budget that is too small
                 noise = "the noise exceeds what the images can teach: take a larger ε, more units or fewer classes; plan() says what would help"
                 raise Refused(explain([Problem("noise", noise, ("epsilon",))]), ["noise"])
-            epsilon = run["epsilon_budget"] if self._domain_epsilon is None else self._domain_epsilon
+            own = max(self._declared["epsilon"], run["epsilon_budget"])  # a guest may allow more than the host asks for
+            epsilon = own if self._domain_epsilon is None else self._domain_epsilon
             query("domain", "register", self.domain, *flags({"epsilon": epsilon, "delta": run["delta"], "unit": run["unit"], "adjacency": run["adjacency"]}), *self._site)
         elif self._domain_epsilon not in (None, known.epsilon):
             raise ValueError(f"the data domain {self.domain!r} has a budget of ε {known.epsilon:g}, which only `dploda domain revise` changes: leave domain_epsilon out")
