@@ -7,11 +7,15 @@ from typing import Any
 
 import datasets
 import numpy as np
+import torch
 import yaml
-from monai.transforms import LoadImage
 from pycocotools import mask as rle
 from pycocotools.coco import COCO
 from scipy import ndimage
+
+# MONAI 1.6 imports all its networks, and one has this decorator, which PyTorch has dropped.
+vars(torch.jit).setdefault("interface", lambda cls: cls)
+from monai.transforms import LoadImage  # noqa: E402
 
 
 def check(folder: Path, packed: Path) -> None:
