@@ -54,9 +54,13 @@ func TestAPretrainingGoesOnOnAnotherKind(t *testing.T) {
 	if !slices.Contains(cpu.Kinds(), old) {
 		t.Skip("this processor has no int16 type")
 	}
-	choice.Use(choice.For(old))
+	auto, err := choice.Choice{}.Open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	choice.Use(auto.For(old))
 	train(1)
-	choice.Use(before)
+	choice.Use(auto)
 	if said := strings.Join(train(2), "\n"); strings.Contains(said, "goes on on") || begunOn(o.Out) != old {
 		t.Errorf("it goes on on %s, and says\n%s", begunOn(o.Out), said)
 	}

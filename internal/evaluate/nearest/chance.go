@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
 
 	"gonum.org/v1/gonum/floats"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/evaluate"
+	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/section"
 )
 
@@ -54,7 +54,7 @@ func pairUnits(s Sets) *pairing {
 // byClass sorts units by the class of their first image, and shuffles them by a fixed key.
 func byClass(images dataset.Dataset, units [][]int) map[int][][]int {
 	classes := map[int][][]int{}
-	for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(len(units)) {
+	for _, i := range draws.New(draws.SeedKey(0, "paired units")).Stream(0, 0, draws.Shuffle).Perm(len(units)) {
 		class := images.Label(units[i][0])
 		classes[class] = append(classes[class], units[i])
 	}

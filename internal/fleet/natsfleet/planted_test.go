@@ -266,9 +266,10 @@ func runPlanted(t *testing.T, f fleet.Fleet, logger *slog.Logger) (state string,
 	}
 	defer c.Close()
 	secret, err := os.ReadFile(filepath.Join(state, id.String()+".key"))
-	if err != nil || len(secret) != 32 {
+	if err != nil || len(secret) != 32+sha256.Size {
 		t.Fatalf("the run's key has %d bytes: %v", len(secret), err)
 	}
+	secret = secret[:32] // its checksum follows
 	if err := c.Run(t.Context(), []coordinator.Phase{{Mechanism: m, Learner: &stillLearner{}, Examples: 1000}}, nil); err != nil {
 		t.Fatal(err)
 	}

@@ -176,6 +176,8 @@ var allowedCalls = map[string]string{
 	`internal/pretraining: obs.Note(fmt.Sprintf("the base was trained on %s, and goes on on %s: its bits are of both", p.before, now))`:                                                                              "kinds of devices",
 	`cmd/dploda: (&jsonLines{cmd.ErrOrStderr()}).Note(text)`:         "a flag or a key, and where its file lies",
 	`pipeline/sampling: obs.Note(n)`:                                 "what is assumed of a public base",
+	`cmd/dploda: h.Observer.Note(nameConfig(h.cmd, text))`:           "a note below, with the path of the config that was typed",
+	`cmd/dploda: h.Observer.Progress(p)`:                             "a watch.Progress, with the path of the config that was typed",
 	`cmd/dploda: p.Observer.Stage(name)`:                             "a stage below",
 	`cmd/dploda: p.Observer.Progress(now)`:                           "a watch.Progress",
 	`cmd/dploda: p.Observer.Note(text)`:                              "a note below",

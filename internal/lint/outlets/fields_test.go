@@ -630,6 +630,7 @@ var fields = map[string]map[string]string{
 		"Wrong float64":         released,
 		"Chance float64":        setting,
 		"WithSampling bool":     setting,
+		"Sites int":             member,
 		"Noise float64":         setting,
 		"Accuracy *float64":     released,
 		"Error float64":         released,
