@@ -1,6 +1,6 @@
 """Matches labels with class_names. Where a data set names its own label numbers, those names decide."""
 
-import os
+import itertools
 import re
 import unicodedata
 from collections.abc import Mapping, Sequence
@@ -39,7 +39,7 @@ class Classes:
     def of_columns(self, columns: Sequence[Any]) -> list[int] | None:
         """The class of each column, if all are called after one."""
         # get_dummies calls them PREFIX_NAME.
-        shared = os.path.commonprefix([str(column) for column in columns])
+        shared = "".join(letters[0] for letters in itertools.takewhile(lambda letters: len(set(letters)) == 1, zip(*map(str, columns), strict=False)))
         for start in [0] + [found.end() for found in re.finditer(r"[\W_]", shared)]:
             names = [self.one(column, Origin()) if not isinstance(column, str) else self.by_name(column[start:]) for column in columns]
             if None not in names:

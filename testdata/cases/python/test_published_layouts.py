@@ -105,7 +105,7 @@ def test_a_run_skips_files_by_their_own_tags():
 def test_a_grouping_that_groups_nothing(uid, broken, flags):
     for person in range(24):
         stack(person, lambda z, p=person: {"SeriesInstanceUID": uid.format(p, z)} if p < broken else {})
-    assert "[grouping]" in refusal(60, *flags)
+    assert re.search(r"--skip-checks \S*grouping", refusal(60, *flags))
 
 
 def test_an_empty_unit_cell_and_the_statement():
