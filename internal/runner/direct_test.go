@@ -23,7 +23,6 @@ import (
 	"github.com/dploda/dploda/internal/phase/dpsgd"
 	"github.com/dploda/dploda/internal/runner/tasks"
 	"github.com/dploda/dploda/internal/runplan"
-	"github.com/dploda/dploda/internal/setup/draft"
 	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/task"
@@ -254,8 +253,7 @@ func TestPlanOfADirectClassifier(t *testing.T) {
 		t.Error(err)
 	}
 	f.Direct = false
-	d := &draft.Draft{Spec: directSpec(t)}
-	if !strings.Contains(f.Text(), forecast.ConsiderDirect) || !strings.Contains(d.Next("run.yaml", f.Rows[1]), forecast.ConsiderDirect) {
+	if !strings.Contains(f.Text(), forecast.ConsiderDirect) {
 		t.Error("who plans images is not told of the direct classifier")
 	}
 }

@@ -152,6 +152,9 @@ func TestDraftTellsNoCounts(t *testing.T) {
 		if !strings.Contains(d.Owner(), fmt.Sprint(n)) {
 			t.Errorf("the owner is not told of %d images:\n%s", n, d.Owner())
 		}
+		if !strings.Contains(d.Next("run.yaml", forecast.Row{}), forecast.ConsiderDirect) {
+			t.Error("who drafts a run for images is not told of the direct classifier")
+		}
 		if strings.Contains(d.Next("run.yaml", forecast.Row{}), fmt.Sprint(n)) {
 			t.Errorf("what to type next tells %d:\n%s", n, d.Next("run.yaml", forecast.Row{}))
 		}

@@ -134,13 +134,13 @@ func (c *Conn) connect(ctx context.Context, subject string) (err error) {
 		options = loginOptions(c.Login)
 	}
 	d, address := newDialer(life, c.Address)
-	s.Conn, err = nats.Connect(address, append([]nats.Option{
+	s.Conn, err = d.connect(address, append([]nats.Option{
 		nats.NoReconnect(), nats.NoEcho(), nats.Timeout(dialTimeout), nats.FlusherTimeout(writeTimeout),
 		nats.PingInterval(pingInterval), nats.MaxPingsOutstanding(maxPings),
-		d.install, nats.SkipHostLookup(), // behind a proxy, names may not resolve
+		nats.SkipHostLookup(), // behind a proxy, names may not resolve
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { s.fail(err) }),
 		nats.ClosedHandler(func(*nats.Conn) { s.fail(errors.New("the connection was lost")) }),
-	}, options...)...)
+	}, options...))
 	if err != nil {
 		cut()
 		return d.explain(err)

@@ -32,7 +32,7 @@ type dialer struct {
 // install makes NATS use the dialer, as a nats.Option. NATS secures its own protocol, and the dialer a websocket.
 func (d *dialer) install(o *nats.Options) error {
 	o.CustomDialer = d
-	if d.scheme == "nats" || d.scheme == "tls" {
+	if d.scheme == "tls" {
 		o.TLSConfig = outbound.TLS()
 	}
 	return nil
@@ -52,6 +52,17 @@ func newDialer(ctx context.Context, address string) (_ *dialer, forNATS string) 
 		u.Host = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443"))
 	}
 	return d, u.String()
+}
+
+// connect opens a connection of NATS. A server at nats:// may ask for TLS, but NATS takes certificate authorities
+// only together with a demand for TLS, so those of the bundle come with a second attempt.
+func (d *dialer) connect(address string, options []nats.Option) (*nats.Conn, error) {
+	options = append(options, d.install)
+	conn, err := nats.Connect(address, options...)
+	if d.scheme == "nats" && errors.Is(err, nats.ErrTLS) {
+		return nats.Connect(address, append(options, nats.Secure(outbound.TLS()))...)
+	}
+	return conn, err
 }
 
 func (d *dialer) Dial(network, address string) (_ net.Conn, err error) {

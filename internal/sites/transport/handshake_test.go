@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/pem"
 	"errors"
 	"io"
@@ -43,6 +44,16 @@ func front(t *testing.T, websocket string, status *atomic.Int64, secure bool) *h
 	return s
 }
 
+// bundleOf writes a server's certificate to a file.
+func bundleOf(t *testing.T, secure *httptest.Server) string {
+	bundle := filepath.Join(t.TempDir(), "authority.pem")
+	authority := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw})
+	if err := os.WriteFile(bundle, authority, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return bundle
+}
+
 // firstContact returns the error that ends a connection which somebody attends, or else the problem that it waits on.
 func firstContact(t *testing.T, address string) (problem string, ended bool) {
 	ctx, cancel := context.WithTimeout(t.Context(), hang)
@@ -60,11 +71,7 @@ func TestAFailedHandshakeNamesItsCause(t *testing.T) {
 	plainNATS, websocket := echoServer(t, &server.Options{})
 	var status atomic.Int64
 	plain, secure := front(t, websocket, &status, false), front(t, websocket, &status, true)
-	bundle := filepath.Join(t.TempDir(), "authority.pem")
-	authority := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw})
-	if err := os.WriteFile(bundle, authority, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	bundle := bundleOf(t, secure)
 	ws, wss := strings.Replace(plain.URL, "http", "ws", 1), strings.Replace(secure.URL, "http", "ws", 1)
 	for _, c := range []struct {
 		address, variable string
@@ -98,6 +105,16 @@ func TestAFailedHandshakeNamesItsCause(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAServerAtNATSMayAskForTLS(t *testing.T) {
+	web := front(t, "", new(atomic.Int64), true) // for its certificate
+	address, _ := echoServer(t, &server.Options{TLSConfig: &tls.Config{Certificates: web.TLS.Certificates}, TLSTimeout: hang.Seconds()})
+	problem, _ := firstContact(t, "nats://"+address)
+	expectProblem(t, "an unknown authority", problem, "set "+outbound.BundleVariable)
+	t.Setenv(outbound.BundleVariable, bundleOf(t, web))
+	problem, _ = firstContact(t, "nats://"+address)
+	expectProblem(t, "the bundle's authority", problem, "")
 }
 
 func TestAConnectionThatHasWorkedOutlastsAnyAnswer(t *testing.T) {
