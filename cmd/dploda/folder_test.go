@@ -12,6 +12,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/drawn"
+	"github.com/dploda/dploda/internal/stored/misread"
 )
 
 // completeFolder: a complete run is not begun again, and its folder is no
@@ -69,7 +70,7 @@ func TestChangedData(t *testing.T) {
 	if err := dataset.WriteIdx(folder, dataset.Train, drawn.Shapes(12, 300)); err != nil {
 		t.Fatal(err)
 	}
-	refused(t, exitFailed, "the images, or their units, are not those that this run began with; restore the data folder, or begin a new run with another --out", command...)
+	refused(t, exitFailed, "the images, or their units, are not those that this run began with; restore the data folder, or begin a new run with another --out. "+misread.Remedy, command...)
 }
 
 // TestChangedBase: nor does one whose base did, also where only what lies beside the weights
@@ -87,7 +88,7 @@ func TestChangedBase(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(base, "dploda.json"), []byte(traits), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	refused(t, exitFailed, "base "+base+" is not what it was when this run began; restore it, or begin a new run with another --out", command...)
+	refused(t, exitFailed, "base "+base+" is not what it was when this run began; restore it, or begin a new run with another --out. "+misread.Remedy, command...)
 }
 
 // TestTestSeedNeedsPublicData: predictable noise protects nothing.

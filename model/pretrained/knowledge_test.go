@@ -61,8 +61,8 @@ func TestABaseBringsItsKnowledge(t *testing.T) {
 	if b.Hash != plain.Hash || b.Knowledge == "" || plain.Knowledge != "" {
 		t.Errorf("the network's hash is %s, not %s; the knowledge's %q and %q", b.Hash, plain.Hash, b.Knowledge, plain.Knowledge)
 	}
-	if b.Encoder == nil || b.Encoder.Name != "resnet18.random" {
-		t.Errorf("encoder %+v", b.Encoder)
+	if saved, err := encoder.Shipped(); err != nil || b.Encoder == nil || b.Encoder.Hash != saved.Hash {
+		t.Errorf("the encoder is not the one that was saved: %v", err)
 	}
 	p, images := b.Public, noise(t, 64, 28)
 	if p == nil || p.Len() != 3 || p.Source != "drawn" || p.Licence != "CC0" || p.Classes()[1] != "odd" {

@@ -87,7 +87,10 @@ func TestSampleGoesOn(t *testing.T) {
 
 // TestSampleKeepsItsKind draws on the device type that the adapter names, or on its successor.
 func TestSampleKeepsItsKind(t *testing.T) {
-	t.Parallel()
+	auto, err := choice.Choice{}.Open()
+	must(t, err)
+	defer choice.Use(choice.Process())
+	choice.Use(auto)
 	opts := tinyShare(t, asLoDA, true).options(t, 2)
 	m, err := openShared(opts.Files)
 	must(t, err)
