@@ -12,8 +12,8 @@ import (
 
 // Export packs the newest whole checkpoint of a run; run may be "" where the state
 // folder has checkpoints of one run only. identity is private/identity.json of its
-// run folder, or nil. The notes say which newer files are damaged, and what other runs the
-// file's ledger does not know; of those that it knows Restore counts all.
+// run folder, or nil. It refuses a checkpoint whose ledger lacks a run that has a whole one;
+// of the runs that it knows Restore counts all. The notes name what is damaged.
 func (l *Listing) Export(run string, identity []byte) (b *Bundle, notes []string, err error) {
 	if err := coordinator.RefuseCarried(l.State); err != nil {
 		return nil, nil, err // what the cluster has spent since nothing here tells
@@ -28,12 +28,15 @@ func (l *Listing) Export(run string, identity []byte) (b *Bundle, notes []string
 		switch {
 		case f.Run == newest.Run && !f.Whole:
 			notes = append(notes, fmt.Sprintf("%s is damaged and left out: %s", f.Path, f.Problem))
+		case !known && f.Whole:
+			return nil, nil, fmt.Errorf("run %s began after this checkpoint, so a site restored from it would count "+
+				"nothing of what that run was charged: export its checkpoint, with --run-id %[1]s", f.Run)
 		case !known && !slices.Contains(later, f.Run):
 			later = append(later, f.Run)
 		}
 	}
 	for _, run := range later {
-		notes = append(notes, fmt.Sprintf("WARNING: run %s began after this checkpoint, whose ledger does not know it: a site restored from the file would count nothing of what it was charged; export the checkpoint of that run (--run-id)", run))
+		notes = append(notes, fmt.Sprintf("WARNING: run %s began after this checkpoint, and has no whole checkpoint of its own: a site restored from the file would count nothing of what it was charged", run))
 	}
 	b = &Bundle{Checkpoint: newest.content, View: newest.view, Earlier: map[string]coordinator.Checkpoint{}, Tags: map[ledger.VersionID][]byte{}, Identity: identity}
 	for _, p := range b.Run().Phases {

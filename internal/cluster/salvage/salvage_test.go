@@ -299,13 +299,20 @@ func TestRunsThatBeganAfterwardsAreNamed(t *testing.T) {
 	c.admit(later, ledger.VersionID{7})
 	c.run = later
 	c.save("a", 0)
-	for range 2 {
-		if _, notes := export(); strings.Count(notes, "run "+later.String()+" began") != 1 || strings.Contains(notes, known.String()) {
-			t.Errorf("of one that it does not know: %q", notes)
-		}
-		if err := os.Truncate(c.files("a")[0], 100); err != nil {
+	l, err := List(c.state)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := l.Export(first.String(), nil); err == nil || !strings.Contains(err.Error(), "--run-id "+later.String()) {
+		t.Errorf("beside a whole checkpoint of a run that it does not know: %v", err)
+	}
+	for _, file := range c.files("a") {
+		if err := os.Truncate(file, 100); err != nil {
 			t.Fatal(err)
 		}
+	}
+	if _, notes := export(); strings.Count(notes, "run "+later.String()+" began") != 1 || strings.Contains(notes, known.String()) {
+		t.Errorf("beside a damaged one: %q", notes)
 	}
 }
 
