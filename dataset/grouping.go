@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"path"
+	"regexp"
 	"slices"
 
 	"github.com/dploda/dploda/internal/data/datadir"
@@ -186,12 +187,15 @@ func rosterOf(d Dataset) roster {
 	return r
 }
 
+// firstOfACount matches names such as 001 and patient1.
+var firstOfACount = regexp.MustCompile(`^\D*0*1$`)
+
 // byFolder makes units of folders. Its errors name none.
 func byFolder(r roster, level int) (*Units, error) {
 	if r.names == nil {
 		return nil, errors.New("data.unit_folder is for images in folders: these have numbers only, so that a unit file must say whose they are (data.units)")
 	}
-	c, folders := newCollector(r.n), map[string]bool{}
+	c, folders, firsts := newCollector(r.n), map[string]bool{}, 0
 	for i, folder := range r.names {
 		if folder = layout.Above(folder, level); folder == "." {
 			return nil, fmt.Errorf("there are images that lie less than %s deep in the data folder, so that data.unit_folder: %d names no unit for them", terminal.Count(level, "folder"), level)
@@ -201,11 +205,24 @@ func byFolder(r roster, level int) (*Units, error) {
 			return nil, errors.New("a folder that data.unit_folder makes a unit has a name that cannot be one: " + bad)
 		}
 		c.add(i, i, name)
+		if !folders[folder] && firstOfACount.MatchString(name) {
+			firsts++
+		}
 		folders[folder] = true
 	}
 	u := c.units()
 	c.findAlike(u, r.pairOfFiles)
-	if n := len(folders) - u.Len(); n > 0 {
+	const many = 10 // folders
+	switch n := len(folders) - u.Len(); {
+	case n >= many && 2*n > u.Len() && firsts > 1:
+		u.merged = &problem.Problem{
+			Cause:    "most folders that data.unit_folder makes units are called as one that lies elsewhere, so strangers may count as one",
+			Evidence: fmt.Sprintf("%s make %s", terminal.Count(len(folders), "folder"), terminal.Count(u.Len(), "unit")),
+			Remedy: "if the numbers begin anew in each class, give each person another name, or list each file's person in a table " +
+				"and name it in data.units; if equal names are one person, overrule this check",
+			Settings: problem.Keys("data.units"),
+		}
+	case n > 0:
 		u.remarks = append(u.remarks, fmt.Sprintf("data.unit_folder finds %s called as one that lies elsewhere, and makes them one unit: if they are of several people, because numbers begin anew in each class, give each person another name",
 			terminal.Count(n, "folder")))
 	}

@@ -9,6 +9,18 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
+func TestNumbersThatBeginAnewInEachClassAreAProblem(t *testing.T) {
+	for first, want := range map[[2]int]bool{{1, 1}: true, {1, 30}: false, {1027, 1027}: false} {
+		var names []string
+		for i := range 40 {
+			names = append(names, fmt.Sprintf("ill/p%03d/a.png", first[0]+i), fmt.Sprintf("well/p%03d/a.png", first[1]+i))
+		}
+		if u, err := byFolder(roster{n: len(names), names: names}, 1); err != nil || (u.Merged() != nil) != want {
+			t.Errorf("the classes begin at %d: %v, %v", first, u.Merged(), err)
+		}
+	}
+}
+
 // TestFoldersAsUnits: a folder for each patient says whose the images are, below the classes
 // or above them.
 func TestFoldersAsUnits(t *testing.T) {

@@ -118,7 +118,7 @@ SENTENCES = {
     "burned-in text.*cut it off": "DICOM files declare burned-in text, whose strokes a run would spread over the images: crop_margins=\"top=12,left=5\" cuts off these percentages",
     "burned-in text.*contact sheet": "DICOM files declare burned-in text: see with preview(contact_sheet=True) whether the cropping has removed all of it",
     "to an earlier one of the same class|there more than once": "some images are there more than once, pixel for pixel: ε holds for each copy on its own. Remove the copies, and do not oversample",
-    "one unit of strangers|call a missing value": "one unit seems to hold the images of several people, who then count as one: give each person a name",
+    "one unit of strangers|strangers may count as one|call a missing value": "one unit seems to hold the images of several people, who then count as one: give each person a name",
     "a run will stop, since the noise": "fit will stop, since the noise exceeds what the images can teach: take a larger epsilon=, or pass skip_checks=\"noise\"",
     "augmented copy": "some files are called like augmented copies of others: ε holds for each copy on its own. Remove the copies",
     "under different labels": "some images are there more than once, pixel for pixel, under different labels: correct the labels",
