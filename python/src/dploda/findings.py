@@ -8,28 +8,48 @@ from collections.abc import Sequence
 
 from dploda.people import COUNT_PEOPLE, IN_NAMES, LESS_THAN_EPSILON
 
-ABOUT_PEOPLE = {
+
+class Advice:
+    """A cause, and a remedy that a caller has followed by giving all of some keywords."""
+
+    def __init__(self, cause: str, remedy: str, *keywords: str) -> None:
+        self.cause, self.remedy, self.keywords = cause, remedy, [name + "=" for name in keywords]
+
+    def tell(self, given: set[str]) -> str:
+        return f"{self.cause}, in spite of {' and '.join(self.keywords)}" if given.issuperset(self.keywords) else f"{self.cause}: {self.remedy}"
+
+
+class Alternative(Advice):
+    """Advice beside a remedy that the cause names already."""
+
+    def tell(self, given: set[str]) -> str:
+        return self.cause if given.issuperset(self.keywords) else f"{self.cause}, or {self.remedy}"
+
+
+type Sentences = dict[str, str | Advice]  # by the pattern of the program's line
+
+ABOUT_PEOPLE: Sentences = {
     "file names suggest": f"{IN_NAMES}. unit_pattern= makes part of the name the unit, as \"UNIT_slice*\" does; then let nominal_size count people",
-    "the folders suggest": f"the folders suggest people or objects with several images each: {LESS_THAN_EPSILON}. Pass unit_folder=, {COUNT_PEOPLE}",
+    "the folders suggest": Advice(f"the folders suggest people or objects with several images each: {LESS_THAN_EPSILON}", f"pass unit_folder=, {COUNT_PEOPLE}", "unit_folder"),
     "several images have the same value": f"a column of a table seems to name people with several images each: {LESS_THAN_EPSILON}. "
                                           f"Pass it as unit_column=, with units= for a second table, {COUNT_PEOPLE}",
     "the array .* is not used": f"an array seems to say whose each image is: {LESS_THAN_EPSILON}. Pass it as unit_array=, {COUNT_PEOPLE}",
 }
 
-DAMAGED = "there are files that are damaged, or no images in a format that is read: remove them, or pass data__unusable=\"leave_out\""
+DAMAGED = Alternative("there are files that are damaged, or no images in a format that is read: remove them", "pass data__unusable=\"leave_out\"", "data__unusable")
 UNUSABLE = re.compile("files? cannot be used|no image that can be|such files")  # for any reason
 
 # Why a row makes its image unusable. The file is sound then.
-OF_ROWS = {
-    "attributes does not cover|fit no single bin": "a cell is no declared value, or fits no single bin, as >89 beside an edge above 89: correct it, move the edge, or pass other=\"unknown\"",
-    "has no class in the table": "some images have no row in the table, or no class there: give them one, or pass data__unusable=\"leave_out\"",
+OF_ROWS: Sentences = {
+    "attributes does not cover|fit no single bin": Alternative("a cell is no declared value, or fits no single bin, as >89 beside an edge above 89: correct it, move the edge", "pass other=\"unknown\"", "other"),
+    "has no class in the table": Alternative("some images have no row in the table, or no class there: give them one", "pass data__unusable=\"leave_out\"", "data__unusable"),
     "has two classes in the table|two rows disagree|held out by one row": "two rows of the table disagree about an image: keep one of them",
-    "has a class in the (table|manifest) that|is of no class that": "an image has a class that is not in class_names: declare it, or pass data__unusable=\"leave_out\"",
+    "has a class in the (table|manifest) that|is of no class that": Alternative("an image has a class that is not in class_names: declare it", "pass data__unusable=\"leave_out\"", "data__unusable"),
     "is of several classes|in the columns of the classes|hold 1 for several classes": "the columns are not one-hot: for several labels an image, pass class_names=None and label=\"*\"",
     "is called like another image": "a row of the table fits several images: put the folders in front of the names",
 }
 
-OF_LABELS = {
+OF_LABELS: Sentences = {
     "would publish that the column.*--values": "a label has a value that only a few units have, and values are published: name the public ones with values={COLUMN: [...]}",
     "has empty or uncertain cells": "the first label is unknown for only a few units, which the run would publish: pass empty={COLUMN: \"unknown\"}, or drop those images",
     "that make it a list": "only a few units make a label a list: correct their cells, or pass separator={COLUMN: SIGN}, with \"none\" if it is no list",
@@ -46,7 +66,7 @@ OF_LABELS = {
     "percentages beside bare": "a label has percentages beside bare fractions: write all of them one way",
     "edges are in percent": "a label holds percentages, so its edges are in percent too: write 50 for a half",
     "multi-hot vectors": "a label holds multi-hot vectors as text, or of different lengths: give each place a column",
-    "nested lists or objects|vectors of numbers|as masks or boxes have": "a label holds vectors of numbers, as masks and boxes do: pass those as masks= or boxes=",
+    "nested lists or objects|vectors of numbers|as masks or boxes have": Advice("a label holds vectors of numbers, as masks and boxes do", "pass those as masks= or boxes=", "masks", "boxes"),
     "have several rows, which differ": "many images have several rows, which differ: pass separator={COLUMN: \"|\"} if each row is one finding, or else keep one row for each image",
     "if -1 is uncertain": "a label's -1 may mean no or uncertain: pass uncertain=\"unknown\", or values={COLUMN: [-1, 1]}",
     "columns can be labels|counting each item|values in all": "at most 64 labels with 256 values in all are possible, counting each item of a list: leave some out",
@@ -74,16 +94,16 @@ OF_LABELS = {
     "set aside.*will come without masks": "masks or boxes are set aside: the synthetic images will come without them",
 }
 
-OF_REGIONS = {
+OF_REGIONS: Sentences = {
     "has no annotation": "some images have no mask: give them one or, if they show no region, pass unannotated=\"empty\"",
     "bring them to one size|resample the mask|another size than the image's other": "a mask has another size than its image: scale it by nearest neighbour",
     "has an object outside them|box of negative size": "a box lies outside its image, or has a negative size: boxes are xmin, ymin, xmax and ymax in pixels",
-    "annotations that cannot be read": "there are annotations that cannot be read: save them as masks, COCO, YOLO, VOC or a table of boxes, or pass annotations=\"none\"",
+    "annotations that cannot be read": Alternative("there are annotations that cannot be read: save them as masks, COCO, YOLO, VOC or a table of boxes", "pass annotations=\"none\"", "annotations"),
     "no image takes|image_id it does not list": "some annotations belong to no image: correct their names or, if the other images show no region, pass unannotated=\"empty\"",
     "A run reads one format|mark the same category|is not read beside": "the annotations lie in several formats or files: name the right one with annotations=",
-    "whether the regions are boxes or outlines|with keypoints, or polygons": "it is unclear whether the regions are boxes: pass boxes=True, or boxes=False for outlines",
-    "decide whether the images in": "a few units would decide whether a folder's images show no region: pass unannotated=\"empty\", or give each a mask",
-    "counts as annotated": "a few units' annotations would decide which folders are trained on or held out: pass train= and test=",
+    "whether the regions are boxes or outlines|with keypoints, or polygons": Advice("it is unclear whether the regions are boxes", "pass boxes=True, or boxes=False for outlines", "boxes"),
+    "decide whether the images in": Advice("a few units would decide whether a folder's images show no region", "pass unannotated=\"empty\", or give each a mask", "unannotated"),
+    "counts as annotated": Advice("a few units' annotations would decide which folders are trained on or held out", "pass train= and test=", "train", "test"),
     "whether the value 255|masks have blurred edges|has blurred them|background is black": "it is unclear which values of the masks are regions: pass kinds={NAME: [VALUES]}",
     "coordinates in fractions|pixels or fractions": "some coordinates are fractions of the image's sides, and others pixels: give all in pixels",
     "objects lie outside their images": "many boxes lie outside their images: boxes are xmin, ymin, xmax and ymax in pixels",
@@ -92,7 +112,7 @@ OF_REGIONS = {
     "lies elsewhere in space|has a fourth dimension": "a NIfTI mask has another origin or spacing than its image, or several channels: resample it, with one value for each category",
     "not in UTF-8: save|not valid JSON|no XML in the form|entry \\d+ of|inside a cell of another row": "a file of annotations or labels is damaged, or not in UTF-8: export it again",
     "categories different names": "two files give the categories different names: pass kinds={NAME: NUMBER}",
-    "may rotate the boxes|centres of the boxes": "it is unclear what the columns of the boxes mean: pass box_columns=",
+    "may rotate the boxes|centres of the boxes": Advice("it is unclear what the columns of the boxes mean", "pass box_columns=", "box_columns"),
     "gives it more than": "an image has too many objects or vertices: cut it into tiles, or simplify its outlines",
     "categories are published": "some categories are rare or have long names, and names are published: declare those that anybody may know with kinds=",
     "more than 16 categories": "there are more than 16 categories: select or join some with kinds={NAME: [VALUES]}",
@@ -105,21 +125,21 @@ OF_REGIONS = {
     "flags for masks and boxes cannot apply": "this base or method draws no masks or boxes: leave out base= or method=",
 }
 
-SENTENCES = {
-    r"DICOM \w+ of an earlier one|are of one series": "DICOM files of one patient, study or series are not one unit, so a person is protected less than ε says: "
-                                                     f"pass unit_tag=\"PatientID\" (or StudyInstanceUID, SeriesInstanceUID), {COUNT_PEOPLE}",
+SENTENCES: Sentences = {
+    r"DICOM \w+ of an earlier one|are of one series": Advice("DICOM files of one patient, study or series are not one unit, so a person is protected less than ε says",
+                                                            f"pass unit_tag=\"PatientID\" (or StudyInstanceUID, SeriesInstanceUID), {COUNT_PEOPLE}", "unit_tag"),
     "of two declared units": "a folder or a column seems to name people whose images lie in several units, and who are protected less than ε says: make it the unit",
     "single slices are units": "single slices are units, since they share no series or unit with another file: group them by person with groups=, unit_tag= or unit_folder=",
     "units group nothing": "each unit has a single image: take the units from something that a person's images share or, if each person has one image, leave them out",
     "an image but no unit": "some images have an empty unit: fill it in or, if they belong to nobody else, pass unit_fallback=\"image\"",
     "belong to no volume": "some files belong to no volume or series, so all of them are read, whatever slices= says",
     "for their DICOM tags": "DICOM files such as scouts, dose pages and reports are not trained on: skip_dicom= chooses the kinds",
-    "DICOM scouts|kinds of their files": "the files are of several kinds, such as DICOM scouts or dose pages: pass skip_dicom=\"localizer,screen_save\", other kinds or \"none\"",
+    "DICOM scouts|kinds of their files": Advice("the files are of several kinds, such as DICOM scouts or dose pages", "pass skip_dicom=\"localizer,screen_save\", other kinds or \"none\"", "skip_dicom"),
     "burned-in text.*cut it off": "DICOM files declare burned-in text, whose strokes a run would spread over the images: crop_margins=\"top=12,left=5\" cuts off these percentages",
     "burned-in text.*contact sheet": "DICOM files declare burned-in text: see with preview(contact_sheet=True) whether the cropping has removed all of it",
     "to an earlier one of the same class|there more than once": "some images are there more than once, pixel for pixel: ε holds for each copy on its own. Remove the copies, and do not oversample",
     "one unit of strangers|strangers may count as one|call a missing value": "one unit seems to hold the images of several people, who then count as one: give each person a name",
-    "a run will stop, since the noise": "fit will stop, since the noise exceeds what the images can teach: take a larger epsilon=, or pass skip_checks=\"noise\"",
+    "a run will stop, since the noise": Alternative("fit will stop, since the noise exceeds what the images can teach: take a larger epsilon=", "pass skip_checks=\"noise\"", "skip_checks"),
     "augmented copy": "some files are called like augmented copies of others: ε holds for each copy on its own. Remove the copies",
     "under different labels": "some images are there more than once, pixel for pixel, under different labels: correct the labels",
     "like an earlier one but for": "some units' names differ only in capitals, spaces, punctuation or zeros, and count as two: spell each person one way",
@@ -139,19 +159,19 @@ SENTENCES = {
     "colours are lost": "the base is for grey images, so colours are lost",
     "Beyond \\d+ a run is slow": "the size is too large for the base, so the run will be slow and its images poor",
     "is truncated|is damaged|no images of a known kind": DAMAGED,
-    "bits a channel|need a window": "images with more than 8 bits a channel need a window: pass window=, such as \"0..4095\" or \"0.5%..99.5%\"",
+    "bits a channel|need a window": Advice("images with more than 8 bits a channel need a window", "pass window=, such as \"0..4095\" or \"0.5%..99.5%\"", "window"),
     "look like Hounsfield": "the values look like Hounsfield units, and get a window for soft tissue: window=\"-1350..150\" is for lungs, \"-450..1050\" for bone",
-    "whether the images are CT": "a few units would decide whether the images are CT: pass window=, such as \"-160..240\" for soft tissue",
+    "whether the images are CT": Advice("a few units would decide whether the images are CT", "pass window=, such as \"-160..240\" for soft tissue", "window"),
     "several volumes .*only the first": "some NIfTI files hold several volumes, and only the first is read",
     "several channels|vectors that are not RGB|may hold channels": "there are files with channels that are not RGB: save one channel, or convert them to RGB",
     "get margins": "most images get margins, which the run would learn to draw: fill=True fills the frame and crops the centre",
     "data.transform.window must": "window= takes two whole numbers such as \"0..4095\", two percentiles such as \"0.5%..99.5%\", \"minmax\" or \"dicom\"",
-    "transparent pixels": "there are transparent pixels: pass background=\"white\" or \"black\"",
-    "whether the synthetic images are in colour": "a few units would decide whether the images are in colour: pass channels=\"grey\" or \"rgb\"",
-    "the size of the synthetic images": "a few units would decide the size of the images: pass resize=\"HEIGHTxWIDTH\"",
+    "transparent pixels": Advice("there are transparent pixels", "pass background=\"white\" or \"black\"", "background"),
+    "whether the synthetic images are in colour": Advice("a few units would decide whether the images are in colour", "pass channels=\"grey\" or \"rgb\"", "channels"),
+    "the size of the synthetic images": Advice("a few units would decide the size of the images", "pass resize=\"HEIGHTxWIDTH\"", "resize"),
     "^(?!.*are of one series).*(data.slices|--slices)": "there are volumes or stacks: slices= says how many slices of each are read",
     "is no class of data.class_names|labels beyond": "a folder or a label is not in class_names: declare it, or leave it out with ignore=",
-    "no folder for each class|folders within folders|folder within a class": "the folders do not show which images have which class: pass paths=, such as \"CLASS/*/*\", or table=",
+    "no folder for each class|folders within folders|folder within a class": Advice("the folders do not show which images have which class", "pass paths=, such as \"CLASS/*/*\", or table=", "paths", "table"),
     "no such table|has no column": "the table, or a column of it, is not there: check table=, image=, label= and unit_column=",
     "masks seem|hold masks": "masks may lie among the images: remove them, or leave them out of a folder with ignore=. If they are none, pass skip_checks=\"masks\"",
     "^ *not used: ": "some files in the folder are not used",
@@ -175,8 +195,6 @@ FLAG = re.compile(r"--(archives|background|base|channels|crop-margins|empty|fill
 
 
 NO_EFFECT = re.compile(r"^ *(--[a-z-]+) .*has no effect|so that (--.*) cannot apply|(--sheet) is for a workbook|(--test or --test-table) names no|(--slice-middle and --slice-plane) choose")
-# Advice that a keyword would follow by being there. Those of labels are given for each column.
-PLAIN_ADVICE = re.compile(r"(?i)(:|\.|, or) pass (?!that|it|a |the )([^{]*)$")
 
 
 def keyword(flag: str) -> str:
@@ -190,26 +208,23 @@ def retell(lines: list[str], has_units: bool = False, words: Sequence[str] = ())
     of_rows = any(re.search(pattern, line) for pattern in OF_ROWS | OF_REGIONS for line in lines)
     told = []
     for line in lines:
-        found = [sentence for pattern, sentence in (OF_ROWS | OF_LABELS | OF_REGIONS).items() if re.search(pattern, line)]
+        found = matching(OF_ROWS | OF_LABELS | OF_REGIONS, line, given)
         if column := next((name for name in columns if re.search(f'(column|label|cells of) "{re.escape(name)}"', line)), None):
             found = [f"{column!r}: {sentence.replace('COLUMN', repr(column))}" for sentence in found]
         if ignored := NO_EFFECT.search(line):
             found = [" and ".join(keyword(flag) for flag in re.findall(r"--[a-z-]+", ignored[ignored.lastindex or 0])) + " has no effect on these images and labels"]
         if not found or not column:
-            found += [sentence for pattern, sentence in (ABOUT_PEOPLE | SENTENCES).items() if re.search(pattern, line)]
+            found += matching(ABOUT_PEOPLE | SENTENCES, line, given)
         if UNUSABLE.search(line) and not of_rows:
-            found.append(DAMAGED)
+            found.append(DAMAGED.tell(given))
         if not found and (new := [name for name in map(keyword, dict.fromkeys(FLAG.findall(line))) if name not in given]):
             found = [f"dploda advises {' or '.join(new)} for these images"]
-        told += [without_given(sentence, given) for sentence in found if not (has_units and sentence in ABOUT_PEOPLE.values())]
+        told += [sentence for sentence in found if not (has_units and sentence in matching(ABOUT_PEOPLE, line, given))]
     return list(dict.fromkeys(told))
 
 
-def without_given(sentence: str, given: set[str]) -> str:
-    advice = PLAIN_ADVICE.search(sentence)
-    if not advice or not (names := re.findall(r"\b\w+=", advice[2])) or not set(names) <= given:
-        return sentence
-    return sentence[:advice.start()] + ("" if advice[1] == ", or" else f", in spite of {' and '.join(dict.fromkeys(names))}")
+def matching(sentences: Sentences, line: str, given: set[str]) -> list[str]:
+    return [sentence if isinstance(sentence, str) else sentence.tell(given) for pattern, sentence in sentences.items() if re.search(pattern, line)]
 
 
 def of_init(output: str, has_units: bool, words: Sequence[str] = ()) -> list[str]:
