@@ -15,7 +15,12 @@ import (
 func TestSitesFinishARunThatOthersLeave(t *testing.T) {
 	testtier.Need(t, "runs three sites")
 	t.Parallel()
-	all, code := proposeJointRun(t, twoClasses, "north", "south", "east")
+	all, code := proposeJointRun(t, func(h hospital) []string {
+		if h.name == "north" { // the restore costs each phase 4 charges, which must leave enough for a guide
+			return append(twoClasses(h), "--set=guide.steps=24")
+		}
+		return twoClasses(h)
+	}, "north", "south", "east")
 	north, south, east := all[0], all[1], all[2]
 	var running []*process
 	for _, h := range all {
@@ -58,7 +63,7 @@ func TestSitesFinishARunThatOthersLeave(t *testing.T) {
 		start(t, "ledger", "verify", h.path("run", "share", "privacy.json")).endsWith(0, "verified")
 	}
 	text := string(read(t, north.path("run", "share", "PRIVACY.md")))
-	for _, sites := range []string{"north, south, east", "north, south", "north"} {
+	for _, sites := range []string{"north, east, south", "north, south", "north"} {
 		if !strings.Contains(text, "; "+sites+" took part in step") {
 			t.Errorf("the statement names no steps of %s:\n%s", sites, text)
 		}
