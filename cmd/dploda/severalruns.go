@@ -34,8 +34,11 @@ func repeatRun(cmd *cobra.Command) *runsFlag {
 // fromModels calls work on the files of several runs, which share the other flags in files.
 func (f *sampleJobFlags) fromModels(cmd *cobra.Command, runs []string, files sampling.SharedFiles, out string,
 	work func([]sampling.SharedFiles, watch.Observer) (summarized, error)) error {
-	if f.onCluster(cmd) || files.Adapter != "" {
-		return terminal.Usage(errors.New("--job, --cluster and --adapter are for one run: several are drawn from on this machine"))
+	if f.onCluster(cmd) {
+		return terminal.Usage(errors.New("--job and --cluster are for one run: several are drawn from on this machine"))
+	}
+	if files.Adapter != "" {
+		return terminal.Usage(errors.New("'dploda sample --adapter' is for one run: each of several has its own adapter"))
 	}
 	all := make([]sampling.SharedFiles, len(runs))
 	for i, run := range runs {

@@ -180,6 +180,7 @@ func (r *RunSpec) checkSites(c *checker) {
 	c.require("data_share", !r.Partial(), alone)
 	c.require("score.parallel", r.Score == nil || r.Score.Parallel, "must be true in a joint run, so that it takes nothing from the other phases")
 	c.require("sites.joint_score", !s.JointScore || r.Score != nil, "needs the section score and one of "+
-		"evaluate.classifiers, since the other sites count on this one's part: bring them back, or propose with --own-score")
+		"evaluate.classifiers, since the other sites count on this one's part: bring them back, or propose "+
+		"again with 'dploda sites host --own-score' or 'dploda sites join --own-score'")
 	r.checkNames(c)
 }

@@ -277,17 +277,6 @@ func (r *replaced) Image(i int) []uint8 {
 	return r.Dataset.Image(i)
 }
 
-// negative has bright images where the other has dark ones.
-type negative struct{ dataset.Dataset }
-
-func (n negative) Image(i int) []uint8 {
-	image := slices.Clone(n.Dataset.Image(i))
-	for j, x := range image {
-		image[j] = 255 - x
-	}
-	return image
-}
-
 // The worlds of the two-world tests: 10 people of one image each, with or
 // without a patient of 50 images, all alike.
 const (

@@ -37,9 +37,9 @@ func hostileReport(t *testing.T, public bool) (*Report, *privacy.Statement) {
 	}
 	r.Labels = Labels{{Name: "finding", Class: true, Verdict: Carried}, {Name: "nuclear_cytoplasmic_ratio", Verdict: TooFewUnits}}
 	for i, v := range []Verdict{NotCarried, FollowsClass} {
-		r.Labels = append(r.Labels, Label{Name: hostile[i], Verdict: v, AUC: &AUC{0.51, 0.02}, ByClass: &AUC{0.5 + 0.4*float64(i), 0.01}})
+		r.Labels = append(r.Labels, Label{Name: hostile[i], Verdict: v, AUC: &AUC{Value: 0.51, Error: 0.02}, ByClass: &AUC{Value: 0.5 + 0.4*float64(i), Error: 0.01}})
 	}
-	r.Segmentation = &Segmentation{Verdict: TooFewUnits, Dice: &Dice{0.6, 0.1}, Kinds: []KindDice{{hostile[0], &Dice{0.6, 0.1}}, {hostile[1], nil}}}
+	r.Segmentation = &Segmentation{Verdict: TooFewUnits, Dice: &Dice{Value: 0.6, Error: 0.1}, Kinds: []KindDice{{Name: hostile[0], Dice: &Dice{Value: 0.6, Error: 0.1}}, {Name: hostile[1]}}}
 	s := &privacy.Statement{EpsilonGranted: 8.2, EpsilonSpent: 7.5, EpsilonBudget: 8.2, Delta: 1e-5, Adjacency: "add-remove", Unit: "image", DataPublic: public}
 	if public {
 		r.Classifiers[0].Test, r.ClassifierAccuracy = scores, &scores.Right
