@@ -101,7 +101,7 @@ def run_jointly(program: str, row: Row, sizes: dict[pathlib.Path, int]) -> None:
         invitation = await_word(hosting, r"dploda-sites-[\w.-]+")
         codes = {json.loads(finish(p))["agreement_code"] for p in [*(propose("join", site, "--invitation", invitation) for site in guests), hosting]}
         for site in sizes:
-            finish(start(program, site, "sites", "approve", "run.yaml", *codes, *BUDGET))
+            finish(start(program, site, "sites", "approve", "run.yaml", *codes))
         for running in [start(program, site, "run", "run.yaml", "--out", "run") for site in sizes]:
             finish(running)
     finally:

@@ -130,7 +130,7 @@ func TestTwoMachinesAndAClusterTrainOneModel(t *testing.T) {
 	start(t, north.runs()...).endsWith(1, "has not approved the joint run")
 	start(t, north.with("sites", "approve", north.path("run.yaml"), "AAAA"+code[4:])...).endsWith(1, "Nothing is approved")
 	for _, h := range all[:2] {
-		start(t, h.with("sites", "approve", h.path("run.yaml"), strings.ToLower(code), "--epsilon", "8")...).endsWith(0, "now registered")
+		start(t, h.with("sites", "approve", h.path("run.yaml"), strings.ToLower(code))...).endsWith(0, "now registered")
 	}
 	plan := start(t, south.with("plan", south.path("run.yaml"))...)
 	for _, want := range []string{"relay together with any one other site", `Joining gives 2\.4 times`, "this run would be admitted"} {
@@ -147,7 +147,7 @@ func TestTwoMachinesAndAClusterTrainOneModel(t *testing.T) {
 
 	keys, _ := filepath.Glob(filepath.Join(cluster.state("c1"), strings.Repeat("?", 32)+".key"))
 	secret := read(t, keys[0])
-	operate("sites", "approve", east.path("run.yaml"), code, "--epsilon", "8").endsWith(0, "dploda sites allow")
+	operate("sites", "approve", east.path("run.yaml"), code).endsWith(0, "dploda sites allow")
 	submit := []string{"submit", east.path("run.yaml"), "--wait", "--out", east.path("run")}
 	operate(submit...).endsWith(1, "is not allowed to take part")
 	operate("sites", "allow", east.path("run.yaml"), code).endsWith(1, "takes the certificate of a coordinator")
@@ -206,7 +206,7 @@ func TestSitesHaveOneScore(t *testing.T) {
 	all[1].write(own.Resolved(), "run.yaml")
 	var running []*process
 	for _, h := range all {
-		start(t, h.with("sites", "approve", h.path("run.yaml"), code, "--epsilon", "8")...).endsWith(0, "one over all sites.*holds out 5 %")
+		start(t, h.with("sites", "approve", h.path("run.yaml"), code)...).endsWith(0, "one over all sites.*holds out 5 %")
 		running = append(running, start(t, h.runs()...))
 	}
 	var scores []*section.Score

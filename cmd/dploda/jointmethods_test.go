@@ -86,7 +86,7 @@ func TestEveryMethodRunsJointly(t *testing.T) {
 			all, code := proposeJointRun(t, c.prepare, "north", "south")
 			var running []*process
 			for _, h := range all {
-				start(t, h.with("sites", "approve", h.path("run.yaml"), code, "--epsilon", "8")...).endsWith(0, "now registered")
+				start(t, h.with("sites", "approve", h.path("run.yaml"), code)...).endsWith(0, "now registered")
 				running = append(running, start(t, h.runs()...))
 			}
 			for _, p := range running {

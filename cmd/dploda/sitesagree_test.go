@@ -114,12 +114,11 @@ func TestAGuestStatesItsOwnBudget(t *testing.T) {
 		run, stated [2]float64
 		want        string
 	}{
-		{[2]float64{3, 1e-5}, [2]float64{}, "with --epsilon"},
-		{[2]float64{3, 1e-5}, [2]float64{0, 1e-5}, "with --epsilon"},
+		{[2]float64{3, 1e-5}, [2]float64{}, "3 1e-05 <nil>"},
 		{[2]float64{3, 1e-6}, [2]float64{5, 1e-5}, "5 1e-05 <nil>"},
 		{[2]float64{3, 1e-5}, [2]float64{2, 0}, "needs ε 3, and this site's --epsilon is 2"},
-		{[2]float64{3, 1e-5}, [2]float64{5, 1e-6}, "needs δ 1e-05, and this site's --delta is 1e-06"},
-		{[2]float64{3, 1e-3}, [2]float64{5, 0}, "own with --delta"},
+		{[2]float64{9, 1e-5}, [2]float64{}, "give its own with --epsilon"},
+		{[2]float64{3, 1e-3}, [2]float64{5, 0}, "give its own with --delta"},
 	} {
 		spec := &config.RunSpec{
 			Privacy: config.Privacy{Epsilon: c.run[0], Delta: c.run[1]},

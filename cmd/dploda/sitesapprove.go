@@ -39,8 +39,8 @@ Hear the code from each other site, by another channel than the relay. Given tha
 writes it into the config as sites.approved, without which no run begins.
 
 The site's budget is its own. If its data domain is not registered, approve registers it with
---epsilon and --delta, and refuses a run that needs more. Only the host, who has chosen the run's ε,
-may leave --epsilon out.`,
+--epsilon and --delta, and refuses a run that needs more. Without these it approves at most what init
+would spend unasked, ε 8 at δ 1e-5, and registers no more than the run needs.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return oneArg("the config that 'dploda sites host' or 'join' wrote")(cmd, args)
@@ -70,7 +70,7 @@ may leave --epsilon out.`,
 	}
 	f.registerBoth(cmd)
 	cmd.Flags().Float64Var(&f.epsilon, "epsilon", 0, "this site's budget for all runs on these images "+
-		"(default at the host: the run's)")
+		"(default: the run's, if that is at most 8 or this site's own choice)")
 	cmd.Flags().Float64Var(&f.delta, "delta", 0, "δ of that budget "+
 		"(default: the run's, if that is at most 1e-5 or this site's own choice)")
 	return cmd
@@ -110,38 +110,28 @@ func compareCode(heard, own string) error {
 		"different keys or settings, and somebody may stand between them", own)
 }
 
-// usualDelta is the most that a guest approves unasked, as with init.
-const usualDelta = 1e-5
+// What a site spends unasked, as with init.
+const usualEpsilon, usualDelta = 8, 1e-5
 
-// budget returns the ε and δ that the site has stated for a new data domain, and refuses a run that needs more.
-// A host has stated the run's.
+// budget returns the ε and δ of a new data domain: those that the site has stated, or else the run's. It refuses a
+// run that needs more than the site has stated, or than is usual. A host has stated the run's.
 func (f *approveFlags) budget(spec *config.RunSpec) (epsilon, delta float64, _ error) {
 	run := spec.Privacy
-	if err := f.allows(run); err != nil {
-		return 0, 0, err
-	}
-	switch {
-	case spec.Sites.Hosts():
-	case f.epsilon == 0:
-		return 0, 0, fmt.Errorf("the host has chosen ε %g, and the data domain %s has no budget yet: "+
-			"state this site's own, for all runs on these images, with --epsilon", run.Epsilon, run.Domain)
-	case f.delta == 0 && run.Delta > usualDelta:
-		return 0, 0, fmt.Errorf("the host has chosen δ %g, which protects less than the usual %g: "+
-			"state this site's own with --delta, or ask the host for a run that needs less", run.Delta, usualDelta)
+	for _, b := range []struct {
+		flag, symbol          string
+		needed, stated, usual float64
+	}{{"--epsilon", "ε", run.Epsilon, f.epsilon, usualEpsilon}, {"--delta", "δ", run.Delta, f.delta, usualDelta}} {
+		switch {
+		case b.stated != 0 && !(b.needed <= b.stated):
+			return 0, 0, fmt.Errorf("the run needs %s %g, and this site's %s is %g: ask the host for a run that needs less",
+				b.symbol, b.needed, b.flag, b.stated)
+		case b.stated == 0 && b.needed > b.usual && !spec.Sites.Hosts():
+			return 0, 0, fmt.Errorf("the host has chosen %s %g, which protects less than the usual %g, and this site has "+
+				"stated no budget: give its own with %s, or ask the host for a run that needs less",
+				b.symbol, b.needed, b.usual, b.flag)
+		}
 	}
 	return cmp.Or(f.epsilon, run.Epsilon), cmp.Or(f.delta, run.Delta), nil
-}
-
-// allows refuses a run that needs more than a flag states.
-func (f *approveFlags) allows(run config.Privacy) error {
-	const refusal = "the run needs %s %g, and this site's %s is %g: ask the host for a run that needs less"
-	switch {
-	case f.epsilon != 0 && !(run.Epsilon <= f.epsilon):
-		return fmt.Errorf(refusal, "ε", run.Epsilon, "--epsilon", f.epsilon)
-	case f.delta != 0 && !(run.Delta <= f.delta):
-		return fmt.Errorf(refusal, "δ", run.Delta, "--delta", f.delta)
-	}
-	return nil
 }
 
 func (f *approveFlags) approve(cmd *cobra.Command, path string, spec *config.RunSpec, a *agreement.Agreement) error {
@@ -185,16 +175,16 @@ func (f *approveFlags) ensureDomain(cmd *cobra.Command, spec *config.RunSpec) (s
 	if err != nil {
 		return "", err
 	}
+	epsilon, delta, refusal := f.budget(spec)
 	if d, ok := known.View().Domain(p.Domain); ok {
-		if err := f.allows(p); err != nil {
-			return "", err
+		if refusal != nil && f.epsilon+f.delta != 0 {
+			return "", refusal
 		}
 		f.unused(cmd, "the data domain has its budget, which 'dploda domain revise' changes", "epsilon", "delta")
 		return fmt.Sprintf("The data domain %s in %s keeps its budget of ε %g; 'dploda plan' says whether that allows the run.\n", p.Domain, where, d.Budget.Epsilon()), nil
 	}
-	epsilon, delta, err := f.budget(spec)
-	if err != nil {
-		return "", err
+	if refusal != nil {
+		return "", refusal
 	}
 	domain := statedir.DomainSpec{Name: p.Domain, Epsilon: epsilon, Delta: delta, Unit: ledger.UnitImage.String(), Adjacency: p.Adjacency}
 	if spec.Data.Grouped() {

@@ -24,7 +24,7 @@ func TestSitesFinishARunThatOthersLeave(t *testing.T) {
 	north, south, east := all[0], all[1], all[2]
 	var running []*process
 	for _, h := range all {
-		start(t, h.with("sites", "approve", h.path("run.yaml"), code, "--epsilon", "8")...).endsWith(0, "approved")
+		start(t, h.with("sites", "approve", h.path("run.yaml"), code)...).endsWith(0, "approved")
 		running = append(running, start(t, h.runs()...))
 	}
 	running[2].until(func() bool { return east.steps() >= 2 })
@@ -86,9 +86,9 @@ func TestAClusterGoesOnWithoutASiteThatWithdraws(t *testing.T) {
 	}, "north", "south", "east")
 	north, south, east := all[0], all[1], all[2]
 	for _, h := range all[:2] {
-		start(t, h.with("sites", "approve", h.path("run.yaml"), code, "--epsilon", "8")...).endsWith(0, "approved")
+		start(t, h.with("sites", "approve", h.path("run.yaml"), code)...).endsWith(0, "approved")
 	}
-	start(t, as("op", "sites", "approve", east.path("run.yaml"), code, "--epsilon", "8")...).endsWith(0, "approved")
+	start(t, as("op", "sites", "approve", east.path("run.yaml"), code)...).endsWith(0, "approved")
 	start(t, as("c1", "sites", "allow", east.path("run.yaml"), code)...).endsWith(0, "may take part")
 	submit := as("op", "submit", east.path("run.yaml"), "--wait", "--out", east.path("run"))
 
