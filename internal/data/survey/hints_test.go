@@ -54,6 +54,18 @@ func TestUnitsInIrregularNames(t *testing.T) {
 	}
 }
 
+func TestPrefixesOfClassesAreNoPeople(t *testing.T) {
+	for prefixes, people := range map[string]bool{"m2 m g g": false, "m2 m3 g1 g4": true} {
+		var images []datadir.File
+		for i := range 40 {
+			images = append(images, datadir.File{Path: fmt.Sprintf("%s (%d).jpg", strings.Fields(prefixes)[i/10], i), Class: i / 20})
+		}
+		if found := UnitsInNames(images, eachAlone(images)); (found != nil) != people {
+			t.Errorf("%s: %s", prefixes, found.Detail())
+		}
+	}
+}
+
 func TestNumbersAreOrderedByValue(t *testing.T) {
 	for _, want := range [][]string{{"-10", "-2", "1e-05", "0.125", ".25", "0,5", "2"}, {"control", "dose-0.25mg", "dose-0.5mg", "dose-10mg"}} {
 		var p Proposal

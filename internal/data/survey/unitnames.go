@@ -105,10 +105,23 @@ func groupsOf(images []datadir.File, present []int, pattern string) (units map[s
 	}
 	named := strings.Trim(strings.Replace(pattern, "UNIT", "", 1), "*-_ ") != ""
 	byChance := 10*len(first) > 9*matched // short random ids collide now and then
-	if example == "" || 2*matched < len(images) || len(names) < 2 || !named && (byChance || len(names) <= len(classes)) {
+	if example == "" || 2*matched < len(images) || len(names) < 2 || !named && (byChance || namesClasses(names, len(classes))) {
 		return nil, ""
 	}
 	return names, example
+}
+
+// namesClasses reports whether units, with so many files each, are rather the classes' prefixes: no more than the
+// classes, or few more, as in "m (1)" and "m2 (1)", with most files under a word that has no number.
+func namesClasses(units map[string]int, classes int) bool {
+	surplus := 0
+	for name, files := range units {
+		if strings.ContainsFunc(name, unicode.IsDigit) {
+			files = -files
+		}
+		surplus += files
+	}
+	return len(units) <= classes || len(units) <= 2*classes && surplus > 0
 }
 
 // spellings warns if one of the sorted units is another with a word appended.
