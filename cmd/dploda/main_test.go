@@ -28,6 +28,7 @@ func TestMain(m *testing.M) {
 		// Tests hold a cluster's bytes against one machine's, and workers that all have bfloat16
 		// would take that by themselves.
 		os.Setenv(choice.Variable, "cpu")
+		os.Setenv("HF_HUB_OFFLINE", "1") // a test that needs a hub starts its own
 	}
 	testscript.Main(m, map[string]func(){"dploda": main})
 }
