@@ -88,7 +88,7 @@ func TestChangedBase(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(base, "dploda.json"), []byte(traits), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	refused(t, exitFailed, "base "+base+" is not what it was when this run began; restore it, or begin a new run with another --out. "+misread.Remedy, command...)
+	refused(t, exitFailed, "base "+base+" is not what it was when this run began; restore it, or begin a new run with another --out", command...)
 }
 
 // TestTestSeedNeedsPublicData: predictable noise protects nothing.
