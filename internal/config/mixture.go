@@ -13,6 +13,9 @@ type Mixture struct {
 	// Noise is added to an initial image before the network denoises it, in standard deviations of its pixels.
 	// With more, the network changes more; with 0, nothing. The tuned value is 0.4, and `dploda init` writes 2.5 for many gradients.
 	Noise float64 `yaml:"noise"`
+	// Blobs looks for a spot, such as a nodule, that tells a class and lies elsewhere in each of its images, and paints it into
+	// that class's synthetic images. It needs the encoder. The tuned value is true for images of at least 64 pixels a side.
+	Blobs bool `yaml:"blobs,omitempty"`
 }
 
 // Current reports that there is such a section, and that it has the format which `dploda init` writes.

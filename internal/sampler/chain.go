@@ -98,6 +98,11 @@ type Steerer interface {
 	Compile(*Generator) (Steering, error)
 }
 
+// A Painter changes the images of a cohort last, at their full size. Goroutines call it at once.
+type Painter interface {
+	Paint(Cohort)
+}
+
 // A Steering is a Steerer on the generator's device. Goroutines call it at once, each with cohorts that fit the device's lanes.
 type Steering interface {
 	// Prepare changes the starts in place.

@@ -156,6 +156,11 @@ func (c *Compiled) steer(ctx context.Context, members []int, out Sink) error {
 			if err := c.steering.Enlarge(ctx, cohorts); err != nil {
 				return err
 			}
+			if p, ok := First[Painter](c.Generator); ok {
+				for _, cohort := range cohorts {
+					p.Paint(cohort)
+				}
+			}
 		}
 		var pixels []uint8
 		for j := range len(cohorts) * size {

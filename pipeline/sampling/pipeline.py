@@ -38,7 +38,8 @@ DOCUMENTS = "README.md", "privacy.json", "PRIVACY.md"
 #   denoise(predict, noise): what replaces the scheduler's loop;
 #   prepare(starts): what changes the images from which denoise starts;
 #   finish(images, refine): what changes the network's images, and may enlarge them;
-#   refine(predict, like, images): the network's step within finish, on a grid of the shape and type of like.
+#   refine(predict, like, images): the network's step within finish, on a grid of the shape and type of like;
+#   paint(images): what changes the finished images.
 LINKS: dict[str, Callable[..., None]] = {}
 
 
@@ -190,6 +191,7 @@ class DplodaPipeline(DiffusionPipeline):
             classes=rows, attributes=table.attributes, randn=randn, steps=num_inference_steps, scheduler=self.scheduler,
             device=device, grey=self.config.grey, latent=self.vae is not None, condition=prototypes, denoise=None, targets=None,
             prepare=lambda starts: starts, finish=lambda images, _: images, refine=lambda _predict, _like, images: images,
+            paint=lambda images: images,
         )
         for file, apply in LINKS.items():
             if file != LABELS:
@@ -233,7 +235,7 @@ class DplodaPipeline(DiffusionPipeline):
             x = x.mean(1, keepdim=True)
         if self.vae is not None:
             x = self.vae.decode(x / self.vae.config.scaling_factor + (self.vae.config.get("shift_factor") or 0)).sample
-        images = (job.finish(x, refine)[:wanted] / 2 + 0.5).clamp(0, 1)
+        images = (job.paint(job.finish(x, refine))[:wanted] / 2 + 0.5).clamp(0, 1)
         images = images.cpu().permute(0, 2, 3, 1).float().numpy()
         if output_type == "pil":
             images = self.numpy_to_pil(images)

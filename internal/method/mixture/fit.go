@@ -45,7 +45,7 @@ func newFit(s spec, m plan.Mechanism) *fit {
 		clusters: floats(s.latent() * s.Varying), anchors: floats(s.Classes * s.latent()), centroids: floats(s.Components * 2 * s.latent()), axes: floats(s.Varying * s.Varying), variances: floats(s.Varying),
 	}
 	f.varying = f.order[:s.Varying]
-	f.Fields = slices.Concat(f.broadcast(), f.totals.Fields(), phase.Fields{&f.varyingShare, f.variances, f.search.ZScores, f.search.Findings})
+	f.Fields = slices.Concat(f.broadcast(), f.totals.Fields(), phase.Fields{&f.varyingShare, f.variances, f.search.ZScores, f.search.Findings, f.blobs.Values})
 	return f
 }
 
@@ -53,7 +53,7 @@ func newFit(s spec, m plan.Mechanism) *fit {
 func (f *fit) broadcast() phase.Fields {
 	return phase.Fields{
 		&f.step, &f.totals.Radius, &f.norm, f.templates, f.centre, f.gains, f.order, f.clusters, f.anchors, f.centroids, f.axes,
-		f.means, f.offsets, f.shares, f.groups, f.search.Detectors, f.search.Shares, f.effects.Means, f.effects.Basis, f.effects.Weights,
+		f.means, f.offsets, f.shares, f.groups, f.search.Detectors, f.search.Shares, f.blobs.Detectors, f.effects.Means, f.effects.Basis, f.effects.Weights,
 	}
 }
 

@@ -26,6 +26,9 @@ type Source struct {
 	Image func(class, ordinal int, row attributes.Row, random *draws.Stream) (image []float32, contrast float32)
 	// Targets, unless nil, draws the blocks that go with that image, given an equal stream.
 	Targets func(class, ordinal int, row attributes.Row, random *draws.Stream) map[string][]float32
+	// Painter, unless nil, completes finished images, which have the shape Painted.
+	Painter func(sampler.Cohort)
+	Painted [3]int
 }
 
 func read(content []byte) (Source, error) {
@@ -36,6 +39,9 @@ func read(content []byte) (Source, error) {
 	s := Source{Description: m.String(), Shape: m.Shape, Classes: m.Classes, Attributes: m.Attributes, Image: m.start}
 	if len(m.blocks) > 1 {
 		s.Targets = m.draw
+	}
+	if m.hasBlobs() {
+		s.Painter, s.Painted = m.paint, m.Blobs
 	}
 	return s, nil
 }
@@ -49,7 +55,7 @@ func FormatOf(read func(content []byte) (Source, error)) *sampler.Format {
 			if err != nil || recipe.Mixture == nil {
 				return nil, err
 			}
-			if s.Classes != len(g.Classes) || s.Shape != g.Base.Thumbnails().Traits.Image || !phase.DrawsPixels(g.Base) {
+			if s.Classes != len(g.Classes) || s.Shape != g.Base.Thumbnails().Traits.Image || !phase.DrawsPixels(g.Base) || s.Painter != nil && s.Painted != g.Base.Traits.Image {
 				return nil, fmt.Errorf("it has %d classes of %v values, which do not fit the adapter and its base", s.Classes, s.Shape)
 			}
 			return link{s, recipe.Mixture.Noise}, effects.Check(s.Attributes, g)
@@ -86,8 +92,18 @@ func (l link) Target(c *sampler.Compiled, r *diffusion.Request, random *draws.Dr
 	return l.Targets(r.Class, c.Ordinal(int(r.Index)), c.Attributes(int(r.Index)), random.Stream(r.Index, 0, draws.Mixture))
 }
 
+// Paint implements sampler.Painter.
+func (l link) Paint(c sampler.Cohort) {
+	if l.Painter != nil {
+		l.Painter(c)
+	}
+}
+
 func (l link) Export(g *sampler.Generator) sampler.Export {
 	settings := map[string]any{"noise": l.noise, "refine_noise": g.Settings.RefineNoise, "end": g.Times.To, "shape": l.Shape[:]}
+	if l.Painter != nil {
+		settings["painted"] = l.Painted[1:]
+	}
 	return sampler.Export{File: File, Module: module, RunSteps: true, Settings: settings}
 }
 

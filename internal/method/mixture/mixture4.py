@@ -14,6 +14,7 @@ LAYOUT_END = 0.3  # that share, where a refinement follows
 STRATA, STRIDE = 16, 7  # consecutive images of a class take their components from different strata
 MAX_SHIFT = 100  # the factor by which attributes may change a component's share
 BUMP_WIDTH, MIN_BUMP_CELLS = 0.07, 0.55  # the standard deviation of a finding, in sides and in cells of a grid
+PATCH, REACH, PLACES = 15, 2.5, 12  # a blob's samples a side, the radii that they reach, and the cells a side of its places
 
 
 def dct_matrix(n: int) -> Tensor:
@@ -73,8 +74,33 @@ def findings(mixture: dict[str, Tensor], shape: Sequence[int], classes: Tensor, 
     """The terms of each class's finding at a random place."""
     token, colour, centre, reach = mixture["findings"][classes].tensor_split([-4 - shape[0], -4, -2], 1)
     places = centre + reach * (2 * torch.special.ndtr(randn(len(classes), 2)) - 1)
+    places = mixture["blob_places"].where(mixture["blob_places"].isfinite(), places) if "blob_places" in mixture else places
     pixels, tokens = colour[:, :, None] * bumps(shape[1:], places)[:, None], bumps(mixture["grid"].long().tolist(), places)[:, :, None] * token[:, None]
     return torch.cat([pixels.flatten(1), tokens.flatten(1)], 1)
+
+
+def draw_blobs(values: Tensor, size: Sequence[int], randn: Callable[..., Tensor]) -> Tensor:
+    """Each image's row, column, radius and contrast of a blob, from its class's values. They are NaN if that has none."""
+    _, places, moments = values.tensor_split([-PLACES * PLACES - 4, -4], 1)
+    choice, within, spread = torch.special.ndtr(randn(len(values), 5)).tensor_split([1, 3], 1)
+    cell = (places.cumsum(1)[:, :-1] <= choice).sum(1)
+    centres = (torch.stack([cell // PLACES, cell % PLACES], 1) + within) * torch.tensor(size) / PLACES - 0.5
+    blobs = torch.cat([centres, (moments[:, ::2] + moments[:, 1::2] * math.sqrt(3) * (2 * spread - 1)).exp()], 1)
+    return blobs.where(places.sum(1, keepdim=True) > 0, math.nan)
+
+
+def paint(images: Tensor, values: Tensor, blobs: Tensor) -> Tensor:
+    """Adds as much of each class's patch as gives its blob the contrast, beside what is there already."""
+    painted, (channels, height, width) = images.to("cpu", torch.float32, copy=True), images.shape[1:]
+    for image, patch, (row, column, radius, contrast) in zip(painted, values[:, : -PLACES * PLACES - 4], blobs, strict=True):
+        if row.isfinite():
+            grid = torch.stack(torch.meshgrid(torch.arange(width) - column, torch.arange(height) - row, indexing="xy"), 2) / (REACH * radius)
+            inside = grid.abs().amax(2) < 1
+            p = F.grid_sample(patch.reshape(1, channels, PATCH, PATCH), grid[None], align_corners=True)[0][:, inside]
+            centred = p - p.mean(1, keepdim=True)
+            present = (image[:, inside] * centred).sum() / (p * centred).sum().clamp(min=1e-12)
+            image[:, inside] = (image[:, inside] + (contrast - present.clamp(0, contrast)) * p).clamp(-1, 1)
+    return painted.to(images)
 
 
 def means_of(mixture: dict[str, Tensor], classes: Tensor, randn: Callable[..., Tensor], attributes: Tensor | None) -> tuple[Tensor, Tensor]:
@@ -181,6 +207,11 @@ def refine(
 def link(job: Any, mixture: dict[str, Tensor], settings: dict[str, Any]) -> None:
     """Makes an exported pipeline start from the mixture."""
     alpha_bar, prediction = job.scheduler.alphas_cumprod, job.scheduler.config.prediction_type
+    if "blobs" in mixture:
+        values = mixture["blobs"][job.classes]
+        blobs = draw_blobs(values, settings["painted"], job.randn)
+        mixture = mixture | {"blob_places": (2 * blobs[:, :2] + 1) / torch.tensor(settings["painted"]) - 1}  # the findings lie there
+        job.paint = lambda images: paint(images, values, blobs)
     start, first, job.targets = draw(mixture, settings["shape"], job.classes, job.randn, alpha_bar, settings["noise"], settings["end"], job.grey, job.attributes)
     strength = settings["refine_noise"]
     job.denoise = lambda predict, noise: denoise(predict, job.prepare(start), first, noise, alpha_bar, job.steps, prediction, strength > 0)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/method/mixture/blob"
 	"github.com/dploda/dploda/internal/method/mixture/finding"
 	"github.com/dploda/dploda/internal/method/mixture/pose"
 	"github.com/dploda/dploda/internal/nn/draws"
@@ -26,6 +27,7 @@ type model struct {
 	offsets []float32      // [class][term]
 	effects *effects.Model // on the terms, and then on the shares
 	search  finding.Search
+	blobs   blob.Search
 
 	// A residual is z·factor for standard normal z, whose first Local values are first multiplied by the group's locals.
 	varying []float32 // the terms that have a residual
@@ -44,6 +46,9 @@ func newModel(s spec) *model {
 	}
 	if s.Findings {
 		m.search = finding.NewSearch(s.finding(), s.Classes)
+	}
+	if s.hasBlobs() {
+		m.blobs = blob.NewSearch(s.image(), s.Classes)
 	}
 	return m
 }
@@ -107,6 +112,9 @@ func (m *model) tensors() []safetensors.Tensor {
 	)
 	if m.Findings {
 		tensors = append(tensors, tensor("findings", m.search.Findings, m.Classes))
+	}
+	if m.hasBlobs() {
+		tensors = append(tensors, tensor("blobs", m.blobs.Values, m.Classes))
 	}
 	return tensors
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/audit"
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/method/mixture/blob"
 	"github.com/dploda/dploda/internal/method/mixture/latent"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/nn/vit"
@@ -100,6 +101,9 @@ func calibrate(r *phase.Run, epsilon, signal float64) (phase.Phase, error) {
 	if s.Findings {
 		p.Releases += ". It also holds the noised mean appearance and place of each class's most telling region"
 	}
+	if s.hasBlobs() {
+		p.Releases += ", and the noised mean pixels, places, size and contrast of a spot that tells a class"
+	}
 	if len(r.Attributes) > 0 {
 		p.Releases += ". Each further label has a noised effect on the means and shares"
 	}
@@ -134,6 +138,9 @@ func (p *mixturePhase) Forecast() phase.Forecast {
 		t, err := p.Task(m, w)
 		return phase.Step(t, m, w.Data.Len()/4), err
 	}}
+	if p.spec.hasBlobs() {
+		cached += p.run.CacheSize(blob.Bytes(p.spec.image()))
+	}
 	for _, b := range p.spec.blocks {
 		if cached += p.run.CacheSize(termBytes * b.terms); b.network != nil {
 			network, _ := b.network(p.run, false) // only fitting fails
@@ -154,7 +161,7 @@ func (p *mixturePhase) Forecast() phase.Forecast {
 // audited adds a mixture that has every stage, and enough components for a step of k-means to tell canaries apart.
 func audited(r *phase.Run, _ int) error {
 	const signal = 1200
-	r.Spec.Mixture = &config.Mixture{Format: config.Format, Share: 0.3, Components: 16}
+	r.Spec.Mixture = &config.Mixture{Format: config.Format, Share: 0.3, Components: 16, Blobs: true}
 	return r.Add(phase.Method{New: func(r *phase.Run) (phase.Phase, error) {
 		return calibrate(r, r.Spec.Mixture.Share*r.Spec.Privacy.Epsilon, signal)
 	}})

@@ -24,6 +24,7 @@ type spec struct {
 	Covariances int                        `json:"covariances"` // so many groups of components have a covariance of their own
 	Local       int                        `json:"local"`       // a group's covariance spans so many principal axes
 	Findings    bool                       `json:"findings,omitempty"`
+	Blobs       [3]int                     `json:"blobs,omitzero"` // the shape of the images, if blobs are sought in them
 	Attributes  attributes.Schema          `json:"attributes,omitempty"`
 
 	blocks []*block
@@ -55,6 +56,10 @@ func choose(r *phase.Run, signal float64) (s spec, ok bool) {
 	s.Varying = min(paid(signal/varying, 32, maxVarying), s.terms)
 	s.Covariances, s.Local = paid(signal/covariance, 1, s.Components), min(paid(signal/local, 16, maxVarying/2), s.Varying)
 	s.Findings = s.finding().Map.Valid() && s.Classes > 1 && r.Regions.Empty() && signal >= float64(finding*s.Classes)
+	if s.Findings && r.Spec.Mixture.Blobs {
+		image := r.Base.Codec().Image
+		s.Blobs = [3]int{image.C, image.H, image.W}
+	}
 	return s, ok && s.valid()
 }
 
@@ -78,7 +83,8 @@ func (s *spec) open() bool {
 
 func (s spec) valid() bool {
 	return min(s.Classes, s.Covariances, s.Local) >= 1 && s.Classes <= 1<<16 && s.Covariances <= s.Components && s.Components <= maxComponents &&
-		s.Local <= s.Varying && s.Varying <= min(s.terms, maxVarying) && (!s.Findings || s.finding().Map.Valid())
+		s.Local <= s.Varying && s.Varying <= min(s.terms, maxVarying) && (!s.Findings || s.finding().Map.Valid()) &&
+		(!s.hasBlobs() || s.Findings && s.Blobs[0] == s.Shape[0] && min(s.Blobs[1], s.Blobs[2]) >= 1)
 }
 
 func (s spec) shape() device.Shape { return device.Shape{C: s.Shape[0], H: s.Shape[1], W: s.Shape[2]} }

@@ -3,6 +3,7 @@ package mixture
 import (
 	"math"
 
+	"github.com/dploda/dploda/internal/method/mixture/blob"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/phase/clipped"
 	"github.com/dploda/dploda/internal/phase/effects"
@@ -22,6 +23,8 @@ const (
 	offsetStage                  // by class, with the component
 	detectorStage                // the tokens that each class's detector prefers: an iteration of multiple-instance learning
 	findingStage                 // the tokens, colour and place of an image's finding, by class
+	blobCountStage               // histograms of the scores of an image's blobs, by class
+	blobStage                    // the pixels, place and size of the blob that its class's detector finds, by class
 	effectStage                  // times the attributes
 	covarianceStage              // outer products
 	localStage                   // outer products along the first principal axes, by group
@@ -56,6 +59,10 @@ func (s spec) schedule() (steps []step) {
 		add(detectorStage, 5, 1)
 		add(findingStage, 1, 1)
 	}
+	if s.hasBlobs() {
+		add(blobCountStage, 1, 2)
+		add(blobStage, 1, 2)
+	}
 	add(effectStage, min(effects.Rank(s.Attributes), 1), 16)
 	add(covarianceStage, 1, 6)
 	add(localStage, 1, part(12, s.Covariances-1, 8))
@@ -82,6 +89,10 @@ func (s spec) layout(stage stage) (groups, width int) {
 		return 1, s.Classes * s.finding().Map.Channels
 	case findingStage:
 		return s.Classes, s.finding().Len() + 1
+	case blobCountStage:
+		return s.Classes, blob.Bins(s.image())
+	case blobStage:
+		return s.Classes, blob.DescriptionLen(s.image(), s.Classes)
 	case effectStage:
 		return 1, effects.Width(s.Attributes, s.terms+s.Components)
 	case localStage:

@@ -28,6 +28,7 @@ type mixtureTask struct {
 	row      func(image int) attributes.Row
 	readers  []reader             // of each block
 	terms    []*phase.Cache[byte] // likewise
+	blobs    *blobReader          // nil if none are sought
 	codes    sync.Pool            // of *[]float32, all zeros
 	selected func(images []uint32) []uint32
 }
@@ -38,6 +39,10 @@ func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, err
 	for _, b := range p.spec.blocks {
 		cache := phase.NewCache[byte](w.Data.Len(), termBytes*b.terms)
 		t.readers, t.terms, t.Caches = append(t.readers, b.read(p.run, w)), append(t.terms, cache), append(t.Caches, cache)
+	}
+	if p.spec.hasBlobs() {
+		t.blobs = newBlobReader(t.fit, w.Data)
+		t.Caches = append(t.Caches, t.blobs.cache)
 	}
 	t.codes.New = func() any { return new(make([]float32, p.spec.terms)) }
 	_ = t.setState(t.fit.broadcast().State()) // a forecast times a step without setting any
@@ -87,6 +92,10 @@ func (t *mixtureTask) unit(dst *clip.Vector, images []uint32) {
 // add adds an image's values to a unit's contribution. It rounds the code to bfloat16 whether or not the caches have
 // room, so that a contribution does not depend on them.
 func (t *mixtureTask) add(image int, group func(int) []float32) {
+	if stage := t.fit.stage(); stage == blobCountStage || stage == blobStage {
+		t.blobs.add(image, group)
+		return
+	}
 	pooled := t.codes.Get().(*[]float32)
 	defer t.codes.Put(pooled)
 	code := *pooled

@@ -3,6 +3,7 @@ package mixture
 import (
 	"slices"
 
+	"github.com/dploda/dploda/internal/method/mixture/blob"
 	"github.com/dploda/dploda/internal/method/mixture/finding"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/shrinkage"
@@ -17,6 +18,9 @@ func (f *fit) Update(step int, sum []float32) error {
 	}
 	s, e := f.steps[step], f.estimator()
 	e.Add(sum)
+	if s.stage == blobStage { // most descriptions may be zero, which would shrink the radius
+		e.Radius = blob.DescriptionRadius
+	}
 	if f.step++; !s.last || int(f.step) == len(f.steps) { // Encode takes the last means
 		return nil
 	}
@@ -41,6 +45,10 @@ func (f *fit) Update(step int, sum []float32) error {
 		f.search.MoveDetectors(e.Mean(0, 1))
 	case findingStage:
 		f.search.SetFindings(e)
+	case blobCountStage:
+		f.blobs.SetDetectors(e)
+	case blobStage:
+		f.blobs.SetModel(e)
 	case effectStage:
 		f.setEffects(e)
 	case covarianceStage:
@@ -64,6 +72,10 @@ func (f *fit) firstRadius(s stage) float32 {
 		return finding.DetectionRadius
 	case findingStage:
 		return finding.Radius
+	case blobCountStage:
+		return blob.CountRadius(f.image())
+	case blobStage:
+		return blob.DescriptionRadius
 	case localStage:
 		return linalg.Sum(f.variances[:f.Local]) + 1e-8
 	case templateStage, deviationStage:

@@ -87,6 +87,10 @@ func withEncoder(r *phase.Run, encoder string) error {
 	g.Encoder = encoder
 	g.Steps = g.Steps * 3 / 2
 	g.EncoderSteps = usualEncoderSteps
+	const minBlobSide = 64 // in smaller images, a blob is the subject itself
+	if image, m := r.Base.Codec().Image, r.Spec.Mixture; m.Current() {
+		m.Blobs = min(image.H, image.W) >= minBlobSide
+	}
 	g.FastSteering = true
 	// The refinement's gain is measured only without the encoder.
 	r.Spec.Sample.RefineNoise = 0

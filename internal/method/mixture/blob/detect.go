@@ -1,0 +1,142 @@
+// Package blob learns and draws a compact spot that the images of one class have, each at another place, such as a
+// nodule. It works on images of the full size, from -1 to 1. See docs/method.md.
+package blob
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+)
+
+// A Blob is a circle across which an image steps the same way in all directions.
+type Blob struct {
+	Y, X     float32 // in pixels; 0 is the middle of the first
+	Radius   float32 // in pixels
+	Contrast float32 // the mean step
+	Score    float32 // Contrast − evenness·(the steps' standard deviation), so that a corner or a crossing has little
+}
+
+// Source: trials with discs and rings of several sizes, planted in X-rays and brain MRI.
+const evenness = 1.5
+
+// Radii rise from minRadius by a third of an octave, and scores from minScore by half of one.
+// Source: the least that 8-bit pixels show reliably.
+const minRadius, minScore, levels = 2, 0.04, 10
+
+// The steps of these series, as logarithms.
+const scaleStep, levelStep = math.Ln2 / 3, math.Ln2 / 2
+
+// scales returns the number of radii, of which the largest is about a sixth of the shorter side.
+func scales(s device.Shape) int {
+	return max(nearest(float32(min(s.H, s.W))/6/minRadius, scaleStep)+1, bandScales)
+}
+
+// nearest returns the n for which exp(n·step) is nearest to a ratio.
+func nearest(ratio, step float32) int { return round(linalg.Log(ratio) / step) }
+
+func round(x float32) int { return int(math.Round(float64(x))) }
+
+func radiusAt(scale float32) float32 { return minRadius * linalg.Exp(scale*scaleStep) }
+
+// A band is so many consecutive scales. Source: it holds radii that differ by a factor of two.
+const bandScales = 4
+
+// Bands returns the number of an image's blobs: one for each opponent channel, sign and band.
+func Bands(s device.Shape) int { return 2 * s.C * (scales(s) - bandScales + 1) }
+
+// Bytes returns the memory that an image's blobs take.
+func Bytes(s device.Shape) int { return 20 * Bands(s) }
+
+// Detect returns the best blob of each band, among the bright and among the dark ones of each opponent channel.
+func Detect(image []float32, s device.Shape) (blobs []Blob) {
+	for _, weights := range opponents[s.C] {
+		c := newCircles(linalg.Combine(image, weights), s)
+		var bright, dark []Blob
+		for scale := range scales(s) {
+			c.measure(radiusAt(float32(scale)))
+			bright, dark = append(bright, c.best(1)), append(dark, c.best(-1))
+		}
+		for _, byScale := range [][]Blob{bright, dark} {
+			for first := range scales(s) - bandScales + 1 {
+				blobs = append(blobs, slices.MaxFunc(byScale[first:][:bandScales], func(a, b Blob) int { return cmp.Compare(a.Score, b.Score) }))
+			}
+		}
+	}
+	return blobs
+}
+
+// opponents are the weights of brightness, red against green, and yellow against blue, by the number of channels.
+var opponents = map[int][][]float32{
+	1: {{1}},
+	3: {{1.0 / 3, 1.0 / 3, 1.0 / 3}, {0.5, -0.5, 0}, {0.25, 0.25, -0.5}},
+}
+
+// cosines are those of the directions in which a circle's step is taken.
+var cosines = [...]float32{1, 0.924, 0.707, 0.383, 0, -0.383, -0.707, -0.924, -1, -0.924, -0.707, -0.383, 0, 0.383, 0.707, 0.924}
+
+// circles measures the circles of one radius around all pixels of a plane at once.
+type circles struct {
+	h, w, margin, stride int
+	radius               float32
+	padded               []float32 // the plane, with its edges repeated
+	step, mean, squares  []float32 // at y·stride + x
+}
+
+// halfWidth returns the distance from a circle at which the inner and the outer pixel are read.
+func halfWidth(radius float32) float32 { return max(1.2, radius/5) }
+
+func newCircles(plane []float32, s device.Shape) *circles {
+	largest := radiusAt(float32(scales(s) - 1))
+	c := &circles{h: s.H, w: s.W, margin: round(largest + halfWidth(largest))}
+	c.stride = s.W + 2*c.margin
+	for y := -c.margin; y < s.H+c.margin; y++ {
+		for x := -c.margin; x < s.W+c.margin; x++ {
+			c.padded = append(c.padded, plane[min(max(y, 0), s.H-1)*s.W+min(max(x, 0), s.W-1)])
+		}
+	}
+	n := (s.H-1)*c.stride + s.W
+	c.step, c.mean, c.squares = make([]float32, n), make([]float32, n), make([]float32, n)
+	return c
+}
+
+func (c *circles) measure(radius float32) {
+	const n = len(cosines)
+	c.radius = radius
+	clear(c.mean)
+	clear(c.squares)
+	for i, cosine := range cosines {
+		at := func(distance float32) []float32 {
+			return c.padded[(c.margin+round(distance*cosines[(i+n/4)%n]))*c.stride+c.margin+round(distance*cosine):][:len(c.step)]
+		}
+		linalg.WeightedSum(c.step, 1, at(radius-halfWidth(radius)), -1, at(radius+halfWidth(radius)))
+		linalg.AddScaled(c.mean, 1/float32(n), c.step)
+		linalg.AddMultiplied(c.squares, c.step, c.step)
+	}
+}
+
+// best returns the circle with the highest score for steps times sign.
+func (c *circles) best(sign float32) (b Blob) {
+	score := func(i int) float32 {
+		variance := c.squares[i]/float32(len(cosines)) - float32(c.mean[i]*c.mean[i])
+		return float32(sign*c.mean[i]) - float32(evenness*linalg.Sqrt(max(variance, 0)))
+	}
+	for y := 1; y < c.h-1; y++ {
+		for x := 1; x < c.w-1; x++ {
+			i := y*c.stride + x
+			if sign*c.mean[i] <= b.Score || score(i) <= b.Score {
+				continue
+			}
+			b.Score, b.Contrast, b.Radius = score(i), sign*c.mean[i], c.radius
+			b.Y, b.X = float32(y)+vertex(score(i-c.stride), b.Score, score(i+c.stride)), float32(x)+vertex(score(i-1), b.Score, score(i+1))
+		}
+	}
+	return b
+}
+
+// vertex returns where the parabola through three consecutive values peaks, within half a step of the middle one.
+func vertex(before, middle, after float32) float32 {
+	return min(max((after-before)/(2*max(middle-before+(middle-after), 1e-12)), -0.5), 0.5)
+}

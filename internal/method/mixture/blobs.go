@@ -1,0 +1,58 @@
+package mixture
+
+import (
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/method/mixture/blob"
+	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/sampler"
+)
+
+// blobName is a sample's block that holds its blob's row, column, radius and contrast.
+const blobName = "blob"
+
+func (s spec) hasBlobs() bool { return s.Blobs != [3]int{} }
+
+// image returns the shape of the images in which blobs are sought and painted.
+func (s spec) image() device.Shape { return device.Shape{C: s.Blobs[0], H: s.Blobs[1], W: s.Blobs[2]} }
+
+// A blobReader measures the blobs of private images on a worker.
+type blobReader struct {
+	fit   *fit
+	data  dataset.Dataset
+	cache *phase.Cache[blob.Blob]
+}
+
+func newBlobReader(f *fit, data dataset.Dataset) *blobReader {
+	return &blobReader{f, data, phase.NewCache[blob.Blob](data.Len(), blob.Bytes(f.image()))}
+}
+
+// add adds an image's values for a stage of blobs to its class's row.
+func (r *blobReader) add(image int, group func(int) []float32) {
+	pixels := func() []float32 { return phase.Levels(r.data.Image(image)) }
+	blobs, class := r.cache.Get(image, func() []blob.Blob { return blob.Detect(pixels(), r.fit.image()) }), r.data.Label(image)
+	if r.fit.stage() == blobCountStage {
+		blob.Count(group(class), blobs)
+	} else {
+		r.fit.blobs.Describe(group(class), blobs, class, pixels)
+	}
+}
+
+// drawBlob draws a blob if the class has one, and enters it in the sample.
+func (m *model) drawBlob(x sample, class int, random *draws.Stream) (b blob.Blob, ok bool) {
+	if !m.hasBlobs() {
+		return b, false
+	}
+	if b, ok = m.blobs.Draw(class, random); ok {
+		x[blobName] = []float32{b.Y, b.X, b.Radius, b.Contrast}
+	}
+	return b, ok
+}
+
+// paint gives a cohort's finished images the blobs that were drawn with their starts.
+func (m *model) paint(c sampler.Cohort) {
+	for i, b := range c.Targets[blobName] {
+		m.blobs.Paint(c.Images[i], c.Class, blob.Blob{Y: b[0], X: b[1], Radius: b[2], Contrast: b[3]})
+	}
+}
