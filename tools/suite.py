@@ -60,6 +60,8 @@ ROWS = {
     "malaria-patients": Row("malaria", "malaria cells, by patient", patients=True),
     "histology": Row("histology", "histology"),
     "histology-epsilon1": Row("histology", "histology at ε = 1", epsilon=1, repeats=2),
+    "cxr": Row("cxr", "chest X-rays at ε = 8", 256, 8, (), picture="synthetic"),
+    "brain": Row("brain", "brain MRI at ε = 8", 256, 8, (), picture="synthetic"),
     "brain400": Row("brain400", "brain MRI at ε = 8", 256, 8, (), picture="synthetic"),
     "cifar10-tenth-encoder": Row("cifar10-tenth", "a tenth of CIFAR-10 at ε = 1", 320, 1, ()),
     "flowers128": Row("flowers", "flowers", 160, flags=("--fill",), picture="synthetic"),
