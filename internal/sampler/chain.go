@@ -98,7 +98,8 @@ type Steerer interface {
 	Compile(*Generator) (Steering, error)
 }
 
-// A Painter changes the images of a cohort last, at their full size. Goroutines call it at once.
+// A Painter adds something to the images of a cohort at their full size: before they are steered there, so that steering
+// draws no second one, and again afterwards. Goroutines call it at once.
 type Painter interface {
 	Paint(Cohort)
 }
@@ -122,6 +123,7 @@ type Cohort struct {
 	Random     *draws.Stream
 	Targets    map[string][][]float32 // by the name of a Targeter's block, of each image
 	Attributes []attributes.Row       // of each image
+	Painter    Painter                // nil if there is none
 	// With an Annotator, these are each image's index, its regions, and the encoder's crop of it in the step under way.
 	Indices     []int
 	Annotations []regions.Annotation

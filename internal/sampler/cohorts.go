@@ -95,6 +95,7 @@ func (c *Compiled) newCohort(requests []diffusion.Request, images [][]float32) C
 			cohort.Indices, cohort.Annotations = append(cohort.Indices, int(r.Index)), append(cohort.Annotations, a.Annotation(c.Generator, int(r.Index)))
 		}
 	}
+	cohort.Painter, _ = First[Painter](c.Generator)
 	if t, ok := First[Targeter](c.Generator); ok {
 		cohort.Targets = map[string][][]float32{}
 		for i := range requests {
@@ -104,6 +105,15 @@ func (c *Compiled) newCohort(requests []diffusion.Request, images [][]float32) C
 		}
 	}
 	return cohort
+}
+
+// Paint lets the cohorts' Painter change their images, which must have the full size.
+func Paint(cohorts []Cohort) {
+	for _, c := range cohorts {
+		if c.Painter != nil {
+			c.Painter.Paint(c)
+		}
+	}
 }
 
 // steer draws whole cohorts, whose members follow each other. It calls out from several goroutines.
@@ -156,11 +166,7 @@ func (c *Compiled) steer(ctx context.Context, members []int, out Sink) error {
 			if err := c.steering.Enlarge(ctx, cohorts); err != nil {
 				return err
 			}
-			if p, ok := First[Painter](c.Generator); ok {
-				for _, cohort := range cohorts {
-					p.Paint(cohort)
-				}
-			}
+			Paint(cohorts)
 		}
 		var pixels []uint8
 		for j := range len(cohorts) * size {

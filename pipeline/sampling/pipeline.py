@@ -39,7 +39,7 @@ DOCUMENTS = "README.md", "privacy.json", "PRIVACY.md"
 #   prepare(starts): what changes the images from which denoise starts;
 #   finish(images, refine): what changes the network's images, and may enlarge them;
 #   refine(predict, like, images): the network's step within finish, on a grid of the shape and type of like;
-#   paint(images): what changes the finished images.
+#   paint(images): what changes images of the full size, within finish and after it.
 LINKS: dict[str, Callable[..., None]] = {}
 
 

@@ -380,7 +380,7 @@ class Guide(Model):
         return self.steer(starts, classes, self.steering["prepare"]).to(starts)
 
     def finish(self, images: Tensor, classes: Tensor, randn: Callable[..., Tensor], refine: Callable[[Tensor], Tensor] = lambda x: x,
-               targets: Tensor | None = None, steer_again: bool = False) -> Tensor:
+               targets: Tensor | None = None, steer_again: bool = False, paint: Callable[[Tensor], Tensor] = lambda x: x) -> Tensor:
         """Steers what the network drew, lets it refine that, and enlarges thumbnails."""
         images = refine(self.steer(images, classes, self.steering["finish"]))
         if steer_again:
@@ -388,7 +388,7 @@ class Guide(Model):
         if self.thumbnail > 0:
             grain = self.steering["grain"] * randn(len(images), 1, *self.sizes[0]).to(images)
             images = F.interpolate(images, self.sizes[0], mode="bicubic", antialias=True) + grain
-            images = self.steer(images, classes, self.steering["enlarge"])
+            images = self.steer(paint(images), classes, self.steering["enlarge"])
         return self.steer(images, classes, self.encoder.steering["pass"], randn, targets) if self.encoder else images
 
 
@@ -399,4 +399,4 @@ def link(job: Any, tensors: dict[str, Tensor], settings: dict[str, Any]) -> None
                   settings.get("encoder_settings", ""))
     guide.attributes = job.attributes
     job.prepare = lambda starts: guide.prepare(starts, job.classes)
-    job.finish = lambda images, refine: guide.finish(images, job.classes, job.randn, refine, job.targets, settings["steer_again"])
+    job.finish = lambda images, refine: guide.finish(images, job.classes, job.randn, refine, job.targets, settings["steer_again"], job.paint)

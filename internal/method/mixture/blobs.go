@@ -39,18 +39,19 @@ func (r *blobReader) add(image int, group func(int) []float32) {
 	}
 }
 
-// drawBlob draws a blob if the class has one, and enters it in the sample.
-func (m *model) drawBlob(x sample, class int, random *draws.Stream) (b blob.Blob, ok bool) {
+// drawBlob reports whether a class has a blob, and then enters one in the sample.
+func (m *model) drawBlob(x sample, class int, random *draws.Stream) bool {
 	if !m.hasBlobs() {
-		return b, false
+		return false
 	}
-	if b, ok = m.blobs.Draw(class, random); ok {
+	b, ok := m.blobs.Draw(class, random)
+	if ok {
 		x[blobName] = []float32{b.Y, b.X, b.Radius, b.Contrast}
 	}
-	return b, ok
+	return ok
 }
 
-// paint gives a cohort's finished images the blobs that were drawn with their starts.
+// paint gives a cohort's images of the full size the blobs that were drawn with their starts.
 func (m *model) paint(c sampler.Cohort) {
 	for i, b := range c.Targets[blobName] {
 		m.blobs.Paint(c.Images[i], c.Class, blob.Blob{Y: b[0], X: b[1], Radius: b[2], Contrast: b[3]})

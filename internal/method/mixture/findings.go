@@ -33,15 +33,9 @@ func (m *model) unexplained(code []float32, component, class int) []float32 {
 	return terms
 }
 
-// addFinding adds a class's finding to a sample. If the class has a blob, the finding lies there, or steering would draw a
-// second one.
 func (m *model) addFinding(x sample, class int, random *draws.Stream) {
 	terms, pixels := m.findingTerms(x), m.shape().Len()
-	if b, ok := m.drawBlob(x, class, random); ok {
-		m.search.AddAt(terms, m.search.Findings, class, [2]float32{(2*b.Y+1)/float32(m.image().H) - 1, (2*b.X+1)/float32(m.image().W) - 1})
-	} else {
-		m.search.Add(terms, m.search.Findings, class, random)
-	}
+	m.search.Add(terms, m.search.Findings, class, random)
 	x[thumbnailName], x[tokenmap.Name] = m.dct.Inverse(terms[:pixels]), terms[pixels:]
 	linalg.Clamp(x[thumbnailName], 1)
 }

@@ -26,7 +26,7 @@ type Source struct {
 	Image func(class, ordinal int, row attributes.Row, random *draws.Stream) (image []float32, contrast float32)
 	// Targets, unless nil, draws the blocks that go with that image, given an equal stream.
 	Targets func(class, ordinal int, row attributes.Row, random *draws.Stream) map[string][]float32
-	// Painter, unless nil, completes finished images, which have the shape Painted.
+	// Painter, unless nil, changes images of the shape Painted.
 	Painter func(sampler.Cohort)
 	Painted [3]int
 }

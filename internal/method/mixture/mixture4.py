@@ -74,7 +74,6 @@ def findings(mixture: dict[str, Tensor], shape: Sequence[int], classes: Tensor, 
     """The terms of each class's finding at a random place."""
     token, colour, centre, reach = mixture["findings"][classes].tensor_split([-4 - shape[0], -4, -2], 1)
     places = centre + reach * (2 * torch.special.ndtr(randn(len(classes), 2)) - 1)
-    places = mixture["blob_places"].where(mixture["blob_places"].isfinite(), places) if "blob_places" in mixture else places
     pixels, tokens = colour[:, :, None] * bumps(shape[1:], places)[:, None], bumps(mixture["grid"].long().tolist(), places)[:, :, None] * token[:, None]
     return torch.cat([pixels.flatten(1), tokens.flatten(1)], 1)
 
@@ -210,7 +209,7 @@ def link(job: Any, mixture: dict[str, Tensor], settings: dict[str, Any]) -> None
     if "blobs" in mixture:
         values = mixture["blobs"][job.classes]
         blobs = draw_blobs(values, settings["painted"], job.randn)
-        mixture = mixture | {"blob_places": (2 * blobs[:, :2] + 1) / torch.tensor(settings["painted"]) - 1}  # the findings lie there
+        mixture = mixture | {"findings": mixture["findings"] * ~mixture["blobs"].any(1, keepdim=True)}  # both would draw it twice
         job.paint = lambda images: paint(images, values, blobs)
     start, first, job.targets = draw(mixture, settings["shape"], job.classes, job.randn, alpha_bar, settings["noise"], settings["end"], job.grey, job.attributes)
     strength = settings["refine_noise"]

@@ -85,7 +85,7 @@ func (m *model) draw(class, ordinal int, labels attributes.Row, random *draws.St
 		code[int(m.varying[j])] += v
 	}
 	x := m.decode(code)
-	if m.Findings {
+	if m.Findings && !m.drawBlob(x, class, random) { // both would draw it twice
 		m.addFinding(x, class, random)
 	}
 	return x

@@ -45,19 +45,13 @@ func bump(grid [2]int, place [2]float32) (terms []float32) {
 
 // Add draws a place, and adds a class's finding to a sample's terms.
 func (s Shape) Add(terms, findings []float32, class int, random *draws.Stream) {
-	places := findings[(class+1)*s.Len()-4:]
+	channels, image := s.Map.Channels, s.Image
+	finding := findings[class*s.Len():][:s.Len()]
+	token, colour, places := finding[:channels], finding[channels:][:image.C], finding[channels+image.C:]
 	var place [2]float32
 	for axis := range place {
 		place[axis] = places[axis] + float32(places[2+axis]*float32(random.Uniform(-1, 1)))
 	}
-	s.AddAt(terms, findings, class, place)
-}
-
-// AddAt adds a class's finding at a place from -1 to 1.
-func (s Shape) AddAt(terms, findings []float32, class int, place [2]float32) {
-	channels, image := s.Map.Channels, s.Image
-	finding := findings[class*s.Len():][:s.Len()]
-	token, colour := finding[:channels], finding[channels:][:image.C]
 	plane := bump([2]int{image.H, image.W}, place)
 	for c, height := range colour {
 		linalg.AddScaled(terms[c*len(plane):][:len(plane)], height, plane)
