@@ -21,7 +21,7 @@ var sections = []struct {
 	patterns []string
 }{
 	{"Budget and time", []string{"setup/draft/budget.go", "setup/draft/allocation.go", "setup/draft/encoder.go", "setup/draft/gradients.go", "setup/draft/loda.go", "setup/draft/methods.go", "phase/*.go", "setup/forecast/verdict.go"}},
-	{"Mixture", []string{"phase/clipped/*.go", "phase/effects/*.go", "method/labels/*.go", "method/mixture/*.go", "method/mixture/finding/*.go", "method/mixture/layout/*.go", "method/mixture/pose/*.go"}},
+	{"Mixture", []string{"phase/clipped/*.go", "phase/effects/*.go", "method/labels/*.go", "method/mixture/*.go", "method/mixture/blob/*.go", "method/mixture/finding/*.go", "method/mixture/layout/*.go", "method/mixture/pose/*.go"}},
 	{"Guide and steering", []string{"method/guide/*.go", "statistics/*.go", "statistics/*/*.go"}},
 	{"Regions", []string{"method/region/*.go", "method/region/outline/*.go"}},
 	{"Score", []string{"method/score/*.go"}},

@@ -19,7 +19,7 @@ type Blob struct {
 	Score    float32 // Contrast − evenness·(the steps' standard deviation), so that a corner or a crossing has little
 }
 
-// Source: trials with discs and rings of several sizes, planted in X-rays and brain MRI.
+// A blob's score is its mean step less so many standard deviations of the steps. Source: trials with discs and rings of several sizes, planted in X-rays and brain MRI.
 const evenness = 1.5
 
 // Radii rise from minRadius by a third of an octave, and scores from minScore by half of one.

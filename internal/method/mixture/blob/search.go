@@ -79,7 +79,7 @@ func (s Search) detect(blobs []Blob, class int) (b Blob, fires bool) {
 
 // A description has a blob's patch, its place, and the moments of its radius and contrast. Before these stands a 1 if
 // the class's detector fires, and after them a value for each other class's detector.
-// Source: weights that give the parts about equal norms.
+// These are the weights of the parts. Source: a choice that gives them about equal norms.
 const patchWeight, momentWeight, othersWeight = 0.15, 1, 0.7
 
 // DescriptionRadius is above the norm of most descriptions, so that images with and without a blob count alike.
