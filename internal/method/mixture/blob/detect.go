@@ -68,13 +68,13 @@ func Detect(image []float32, s device.Shape) (blobs []Blob) {
 	return blobs
 }
 
-// opponents are the weights of brightness, red against green, and yellow against blue, by the number of channels.
+// Blobs are sought in brightness, red against green, and yellow against blue. Source: the opponent colours.
 var opponents = map[int][][]float32{
 	1: {{1}},
 	3: {{1.0 / 3, 1.0 / 3, 1.0 / 3}, {0.5, -0.5, 0}, {0.25, 0.25, -0.5}},
 }
 
-// cosines are those of the directions in which a circle's step is taken.
+// A circle's step is taken in the directions with these cosines. Source: 16 equal angles.
 var cosines = [...]float32{1, 0.924, 0.707, 0.383, 0, -0.383, -0.707, -0.924, -1, -0.924, -0.707, -0.383, 0, 0.383, 0.707, 0.924}
 
 // circles measures the circles of one radius around all pixels of a plane at once.
