@@ -35,7 +35,7 @@ type Run struct {
 	Opener     task.Opener        // of a direct run's classifier
 	Phases     []Phase            // those added so far
 	Fixed      []float64          // the ε of each phase that Method.Fixed names
-	// SelectByFirstImage makes a guide without a pilot thin and validate units by their first image, and not by their coins.
+	// SelectByFirstImage makes a guide without a pilot thin units by their first image, and not by their coins.
 	SelectByFirstImage bool
 	EndedAt            int // the images of a sampling that was ended early; else 0
 }

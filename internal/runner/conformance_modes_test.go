@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/drawn"
 	"github.com/dploda/dploda/internal/method/mixture/latent"
+	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/task"
@@ -43,13 +44,22 @@ var (
 	ownModes = map[string][]mode{"guide": {
 		{name: "direct", pixel: shiftedBlob, instance: directGuide},
 		{name: "direct by first images", pixel: shiftedBlob, instance: directGuide, legacy: true},
+		{name: "direct with an encoder", pixel: shiftedBlob, instance: directGuideWithEncoder},
 	}}
 )
 
 func directGuide(r *phase.Run, guide phase.Method, _ int) error {
 	r.Classes, r.Spec.Direct = r.Classes[:3], &config.Direct{Kind: config.DirectGuide, Image: r.Base.Traits.Image[:]}
 	r.Spec.Finetune.Steps, r.Spec.Data.NominalSize = 7, 1500 // every stage has a step, and the first ones thin the units
+	if r.Encoder != nil {
+		r.Spec.Finetune.Steps = 15
+	}
 	return r.Add(guide)
+}
+
+func directGuideWithEncoder(r *phase.Run, guide phase.Method, steps int) error {
+	r.Encoder = vit.Random(1)
+	return directGuide(r, guide, steps)
 }
 
 const (

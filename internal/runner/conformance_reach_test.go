@@ -41,7 +41,6 @@ var mayBeUnreached = map[string]string{
 	"Encode: g.Fail(fmt.Errorf(\"the guide needs the encoder that it was trained with, whose SHA-256 is %s\", s.Hash))": "makes an error",
 	"selectionByFirstImage: every = max(1, p.run.Spec.Nominal()/phase.UsualBatch)":                                      "depends on the config alone",
 	"State: panic(err) // a field of another type":                                                                      "depends on types alone",
-	"stretch: return":                               "leaves a zero vector",
 	"LoadExample: return nil":                       "only pre-training has no class",
 	"measure: return make([]float32, g.features())": "returns a constant",
 	"rotation: return pose.Affine{}":                "returns a constant",

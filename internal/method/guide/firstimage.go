@@ -8,7 +8,7 @@ import (
 )
 
 // selectionByFirstImage returns the selection of a stopped direct run whose identity has no unit coins. It chooses
-// units by the hash of their first image, and does not scale a thinned batch.
+// units by the hash of their first image, and does not scale a thinned batch. No unit of a direct run validates.
 func (p *guide) selectionByFirstImage(m *model, whole plan.Mechanism) selection {
 	every := max(1, int(p.stepSignal(whole)/(uncachedSignal/2)))
 	if m.Slow {
@@ -18,9 +18,6 @@ func (p *guide) selectionByFirstImage(m *model, whole plan.Mechanism) selection 
 		fraction: 1 / float64(every), scale: 1, validationEvery: validationEvery,
 		reads: func(t *guideTask, images []uint32, round int) bool {
 			return every == 1 || (crc32.ChecksumIEEE(t.Data.Image(int(images[0])))+uint32(round))%uint32(every) == 0
-		},
-		validates: func(r *reader, images []uint32) bool {
-			return crc32.ChecksumIEEE(r.quantised(int(images[0])))%validationEvery == 0
 		},
 	}
 }
