@@ -120,7 +120,7 @@ func (c *circles) measure(radius float32) {
 // best returns the circle with the highest score for steps times sign.
 func (c *circles) best(sign float32) (b Blob) {
 	score := func(i int) float32 {
-		variance := c.squares[i]/float32(len(cosines)) - float32(c.mean[i]*c.mean[i])
+		variance := float32(c.squares[i]/float32(len(cosines))) - float32(c.mean[i]*c.mean[i])
 		return float32(sign*c.mean[i]) - float32(evenness*linalg.Sqrt(max(variance, 0)))
 	}
 	for y := 1; y < c.h-1; y++ {
