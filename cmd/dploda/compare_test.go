@@ -53,7 +53,7 @@ func compared(t *testing.T, command []string, entries func() ([][]byte, error)) 
 	if err := json.Unmarshal([]byte(stdout), &r); code != 0 || err != nil {
 		t.Fatalf("exit code %d, %v\n%s", code, err, stderr)
 	}
-	if r.Rows[0].Mean == nil || r.Rows[1].Mean == nil || r.Rows[1].Seeds[0].Noise == 0 || !strings.Contains(r.Rows[2].Problem, "too few images") || r.DomainEpsilon != 10 {
+	if r.Rows[0].Mean == nil || r.Rows[1].Mean == nil || r.Rows[1].Seeds[0].Noise == 0 || r.Rows[2].Mean == nil || r.DomainEpsilon != 10 {
 		t.Error(stdout)
 	}
 	statement := filepath.Join(command[slices.Index(command, "--out")+1], "share", "privacy.json")
@@ -65,8 +65,8 @@ func compared(t *testing.T, command []string, entries func() ([][]byte, error)) 
 		t.Fatal(err)
 	}
 	m, err := ledger.Replay(events)
-	if err != nil || len(m.View().Runs) != 2 {
-		t.Fatalf("%d runs for two cells, %v", len(m.View().Runs), err)
+	if err != nil || len(m.View().Runs) != 3 {
+		t.Fatalf("%d runs for three cells, %v", len(m.View().Runs), err)
 	}
 	for _, run := range m.View().Runs {
 		if last := run.Phases[len(run.Phases)-1]; !run.Complete() || last.Mechanism.Phase != "score" || last.Charges == 0 {
@@ -88,7 +88,7 @@ func TestCompareGoesOnAfterKills(t *testing.T) {
 	t.Parallel()
 	state, out := t.TempDir(), t.TempDir()
 	command := []string{"compare", privateComparison(t), "--data", privateImages(t, 11), "--state", state, "--out", out, "--measure=false"}
-	if code, stdout, _ := run(t, append(command, "--dry-run")...); code != 0 || !strings.Contains(stdout, "their ε add up to 8") || !strings.Contains(stdout, "cannot run") || anyFile(out, "*")() {
+	if code, stdout, _ := run(t, append(command, "--dry-run")...); code != 0 || !strings.Contains(stdout, "their ε add up to 12") || anyFile(out, "*")() {
 		t.Errorf("a dry run: exit code %d\n%s", code, stdout)
 	}
 	register(t, state, "patients")

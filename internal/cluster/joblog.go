@@ -20,6 +20,7 @@ import (
 	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/cluster/replica"
 	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/storage/rundir"
 )
 
 const (
@@ -40,7 +41,7 @@ type jobLogs struct {
 	dir stateFolder
 }
 
-func (l *jobLogs) path(id jobs.ID) string { return filepath.Join(l.dir.run(id), "rul.log") }
+func (l *jobLogs) path(id jobs.ID) string { return filepath.Join(l.dir.run(id), rundir.LogFile) }
 
 // logger returns a logger that writes to this coordinator's log and, once it has a folder here, to the job's.
 func (l *jobLogs) logger(id jobs.ID) *slog.Logger {
