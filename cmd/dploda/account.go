@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/dp/account"
+	"github.com/dploda/dploda/internal/display/plots"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 
@@ -170,7 +170,7 @@ func drawCost(path string, events []account.Event, delta float64, adjacency acco
 		total += e.Steps
 	}
 	stride := max(1, total/curvePoints)
-	tight, rdp := images.Curve{Name: "privacy loss distributions"}, images.Curve{Name: "cross-check by RDP"}
+	tight, rdp := plots.Series{Name: "privacy loss distributions"}, plots.Series{Name: "cross-check by RDP"}
 	var done []account.Event
 	before := 0
 	add := func(steps int) error {
@@ -179,8 +179,8 @@ func drawCost(path string, events []account.Event, delta float64, adjacency acco
 			return err
 		}
 		x := float64(steps)
-		tight.X, tight.Y = append(tight.X, x), append(tight.Y, g.Epsilon)
-		rdp.X, rdp.Y = append(rdp.X, x), append(rdp.Y, g.RDPEpsilon)
+		tight.Points = append(tight.Points, plots.Point{X: x, Y: g.Epsilon})
+		rdp.Points = append(rdp.Points, plots.Point{X: x, Y: g.RDPEpsilon})
 		return nil
 	}
 	if err := add(0); err != nil {
@@ -197,8 +197,8 @@ func drawCost(path string, events []account.Event, delta float64, adjacency acco
 		}
 		before += e.Steps
 	}
-	return images.Chart{
-		Title: fmt.Sprintf("cost at delta = %g, %s", delta, adjacency), X: "steps", Y: "epsilon", Curves: []images.Curve{tight, rdp},
+	return plots.Plot{
+		Title: fmt.Sprintf("cost at δ = %g, %s", delta, adjacency), XLabel: "steps", YLabel: "ε", Series: []plots.Series{tight, rdp}, Curves: true,
 	}.Update(path)
 }
 

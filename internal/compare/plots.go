@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/dploda/dploda/internal/display/charts"
+	"github.com/dploda/dploda/internal/display/plots"
 )
 
 // plotPrefix begins the names of the plots' files.
@@ -54,14 +54,14 @@ func (r *Results) figures() (all []figure) {
 }
 
 // plot has a line through each method's means, with bars from its worst seed to its best.
-func (f *figure) plot() charts.Plot {
-	p := charts.Plot{Title: f.Title, XLabel: f.Axis, YLabel: "accuracy, %"}
+func (f *figure) plot() plots.Plot {
+	p := plots.Plot{Title: f.Title, XLabel: f.Axis, YLabel: "accuracy, %"}
 	rows := slices.SortedFunc(slices.Values(f.rows), func(a, b Row) int { return cmp.Compare(f.x(a), f.x(b)) })
 	for _, method := range f.methods {
-		s := charts.Series{Name: method}
+		s := plots.Series{Name: method}
 		for _, r := range rows {
 			if all := r.accuracies(); r.Method == method {
-				s.Points = append(s.Points, charts.Point{X: f.x(r), Y: 100 * *r.Mean, Low: 100 * slices.Min(all), High: 100 * slices.Max(all)})
+				s.Points = append(s.Points, plots.Point{X: f.x(r), Y: 100 * *r.Mean, Low: 100 * slices.Min(all), High: 100 * slices.Max(all)})
 			}
 		}
 		p.Series = append(p.Series, s)

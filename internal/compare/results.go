@@ -266,7 +266,9 @@ func (r *Results) files() (map[string][]byte, error) {
 		if files[f.Name+".png"], err = plot.PNG(); err != nil {
 			return nil, fmt.Errorf("draw %s: %w", f.Name, err)
 		}
-		f.SVG = plot.SVG()
+		if f.SVG, err = plot.SVG(); err != nil {
+			return nil, err
+		}
 		files[f.Name+".svg"] = f.SVG
 	}
 	files[PageFile], err = r.page(t, figures)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/display/charts"
+	"github.com/dploda/dploda/internal/display/plots"
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/report/metrics"
 	"github.com/dploda/dploda/internal/sampler"
@@ -143,8 +144,13 @@ func (r *Run) drawCurve(report *results.Report) error {
 	if changes(losses) {
 		report.Loss = results.LossChart(charts.Curve{X: steps, Y: losses}, charts.Curve{X: steps, Y: smoothed})
 	}
-	return images.Chart{
-		Title: r.Spec.Name + ": " + report.Training(), X: "step", Y: "loss, as released",
-		Curves: []images.Curve{{Name: "each step", X: steps, Y: losses}, {Name: "smoothed", X: steps, Y: smoothed}},
+	each, mean := plots.Series{Name: "each step"}, plots.Series{Name: "smoothed"}
+	for i, step := range steps {
+		each.Points = append(each.Points, plots.Point{X: step, Y: losses[i]})
+		mean.Points = append(mean.Points, plots.Point{X: step, Y: smoothed[i]})
+	}
+	return plots.Plot{
+		Title: r.Spec.Name + ": " + report.Training(), XLabel: "step", YLabel: "loss, as released",
+		Series: []plots.Series{each, mean}, Curves: true,
 	}.Write(r.Folder.Share(results.CurveFile))
 }

@@ -17,13 +17,14 @@ import (
 
 const preface = `dploda contains Go's standard library and the modules below, unmodified. The source of a module
 is available at the address that is its name, and with 'go mod download NAME@VERSION'.
+Portions of this software are copyright The FreeType Project (www.freetype.org), under the FreeType License.
 `
 
 var (
 	platforms   = []string{"linux/amd64", "linux/arm64", "darwin/amd64", "darwin/arm64", "windows/amd64"}
 	licenseFile = regexp.MustCompile(`(?i)^(un)?licen[cs]e|^(copying|copyright|notice|patents)`)
-	// elsewhere are the licences of code that gonum has ported, and of the fonts in x/image.
-	elsewhere = []string{"THIRD_PARTY_LICENSES/*", "font/gofont/ttfs/README"}
+	// elsewhere are the licences of code that gonum has ported, of the fonts in x/image, and the one of FreeType's two that is taken.
+	elsewhere = []string{"THIRD_PARTY_LICENSES/*", "font/gofont/ttfs/README", "licenses/ftl.txt"}
 )
 
 // module is a dependency, with the folders of its linked packages and those above them.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/dploda/dploda/internal/display/charts"
+	"github.com/dploda/dploda/internal/display/plots"
 )
 
 func TestThePagesAgreeWithTheReports(t *testing.T) {
@@ -78,7 +78,7 @@ func TestACurveHasOneCellsRunsByRisingSteps(t *testing.T) {
 		"loda-280.json":       {Data: []byte(`{"steps": 280, "classifier_accuracy": 0.75}`)},
 		"loda-tenth-280.json": {Data: []byte(`{"steps": 280, "classifier_accuracy": 0.25}`)},
 	}, "loda")
-	want := []charts.Point{{X: 140, Y: 50, Low: 50, High: 50}, {X: 280, Y: 75, Low: 75, High: 75}}
+	want := []plots.Point{{X: 140, Y: 50, Low: 50, High: 50}, {X: 280, Y: 75, Low: 75, High: 75}}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v, %v, want %v", got, err, want)
 	}
@@ -86,7 +86,7 @@ func TestACurveHasOneCellsRunsByRisingSteps(t *testing.T) {
 
 func TestSizesRiseByNumberAndNotByText(t *testing.T) {
 	got, err := bySize(fstest.MapFS{"a.json": {Data: []byte(`{"from_scratch": {"10000": 0.75, "625": 0.5}}`)}}, "a.json")
-	want := []charts.Point{{X: 625, Y: 50, Low: 50, High: 50}, {X: 10000, Y: 75, Low: 75, High: 75}}
+	want := []plots.Point{{X: 625, Y: 50, Low: 50, High: 50}, {X: 10000, Y: 75, Low: 75, High: 75}}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v, %v, want %v", got, err, want)
 	}

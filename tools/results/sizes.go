@@ -10,24 +10,24 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/display/charts"
+	"github.com/dploda/dploda/internal/display/plots"
 )
 
 // drawSizes plots accuracy against the number of images, from the records of tools/paper.py beside SET.svg.
 func drawSizes(root fs.FS, name string) ([]byte, error) {
 	set := strings.TrimSuffix(name, ".svg")
-	plot := charts.Plot{Title: path.Base(set) + ", a CNN from scratch", XLabel: "images it learns from", YLabel: "accuracy, %"}
+	plot := plots.Plot{Title: path.Base(set) + ", a CNN from scratch", XLabel: "images it learns from", YLabel: "accuracy, %"}
 	for _, source := range []struct{ cell, name string }{{"real", "real"}, {"epsilon10-default", "default, ε = 10"}, {"epsilon10-encoder", "encoder, ε = 10"}} {
 		points, err := bySize(root, set+"-"+source.cell+".json")
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // init gives MNIST no encoder
 			return nil, err
 		}
-		plot.Series = append(plot.Series, charts.Series{Name: source.name, Points: points})
+		plot.Series = append(plot.Series, plots.Series{Name: source.name, Points: points})
 	}
-	return plot.SVG(), nil
+	return plot.SVG()
 }
 
-func bySize(root fs.FS, name string) (points []charts.Point, _ error) {
+func bySize(root fs.FS, name string) (points []plots.Point, _ error) {
 	content, err := fs.ReadFile(root, name)
 	if err != nil {
 		return nil, err
@@ -40,7 +40,7 @@ func bySize(root fs.FS, name string) (points []charts.Point, _ error) {
 	}
 	for _, images := range slices.Sorted(maps.Keys(record.Accuracy)) {
 		y := 100 * record.Accuracy[images]
-		points = append(points, charts.Point{X: float64(images), Y: y, Low: y, High: y})
+		points = append(points, plots.Point{X: float64(images), Y: y, Low: y, High: y})
 	}
 	return points, nil
 }

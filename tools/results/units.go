@@ -7,13 +7,13 @@ import (
 	"path"
 	"strings"
 
-	"github.com/dploda/dploda/internal/display/charts"
+	"github.com/dploda/dploda/internal/display/plots"
 )
 
 // drawUnits plots accuracy against the number of units, from the records of tools/guard.py beside SET.svg.
 func drawUnits(root fs.FS, name string) ([]byte, error) {
 	set := strings.TrimSuffix(path.Base(name), ".svg")
-	plot := charts.Plot{Title: set + ", the default run at ε = 8", XLabel: "units", YLabel: "balanced accuracy, %"}
+	plot := plots.Plot{Title: set + ", the default run at ε = 8", XLabel: "units", YLabel: "balanced accuracy, %"}
 	for _, method := range []string{"today", "before"} {
 		record := path.Join(path.Dir(name), method+".json")
 		content, err := fs.ReadFile(root, record)
@@ -28,14 +28,14 @@ func drawUnits(root fs.FS, name string) ([]byte, error) {
 		if err := json.Unmarshal(content, &cases); err != nil {
 			return nil, fmt.Errorf("%s: %w", record, err)
 		}
-		cnn, probe := charts.Series{Name: "cnn, " + method}, charts.Series{Name: "probe, " + method}
+		cnn, probe := plots.Series{Name: "cnn, " + method}, plots.Series{Name: "probe, " + method}
 		for _, c := range cases {
 			if c.Collection == set {
-				cnn.Points = append(cnn.Points, charts.Point{X: c.Units, Y: c.CNN, Low: c.CNN, High: c.CNN})
-				probe.Points = append(probe.Points, charts.Point{X: c.Units, Y: c.Probe, Low: c.Probe, High: c.Probe})
+				cnn.Points = append(cnn.Points, plots.Point{X: c.Units, Y: c.CNN, Low: c.CNN, High: c.CNN})
+				probe.Points = append(probe.Points, plots.Point{X: c.Units, Y: c.Probe, Low: c.Probe, High: c.Probe})
 			}
 		}
 		plot.Series = append(plot.Series, cnn, probe)
 	}
-	return plot.SVG(), nil
+	return plot.SVG()
 }

@@ -1,5 +1,5 @@
 // Package charts draws small curves for pages: lines that a page stretches and colours by its
-// style, with their marks beside them as text. A Plot is a figure in a file of its own.
+// style, with their marks beside them as text.
 package charts
 
 import (

@@ -69,7 +69,8 @@ var layers = map[string][]string{
 	"internal/regions":           {},
 	"internal/network/admin":     {"internal/process/safeguard"}, // numbers, sentences and stacks; not of what
 	"internal/display/owner":     {"internal/display/terminal", "internal/storage/disk"},
-	"internal/display/charts":    {},                                      // curves; not of what
+	"internal/display/charts":    {}, // curves; not of what
+	"internal/display/plots":     {"internal/storage/disk"},
 	"internal/network/loopback":  {"internal/process/safeguard"},          // who may see a page; not what is on it
 	"internal/storage/tags":      {"checkpoint", "internal/storage/disk"}, // keyed hashes on disk; not of what
 
