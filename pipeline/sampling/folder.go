@@ -27,10 +27,13 @@ func (m *sharedModel) open(ctx context.Context, s *results.Sampled, opts SampleO
 	}
 	f := &sampling{path: opts.Out, shard: opts.Shard, show: opts.Drawn}
 	f.generator = func(s *results.Sampled) (*sampler.Generator, error) { return m.generator(s, dev, opts.Threads) }
-	if _, err := f.settle(*s, opts); err != nil || f.Complete { // a complete folder may be read-only
+	// A process that was killed just after it had completed the folder has left its parts.
+	if _, err := f.settle(*s, opts); err != nil || f.Complete && !disk.Exists(f.path, partsFolder) {
 		return f, err
 	}
-	if err := f.lockFolder(ctx, obs); err != nil {
+	if err := f.lockFolder(ctx, obs); err != nil && f.Complete { // it may be read-only
+		return f, ctx.Err()
+	} else if err != nil {
 		return nil, err
 	}
 	known, err := f.settle(*s, opts) // another shard may have come first

@@ -41,6 +41,25 @@ func sameAsOneCall(t *testing.T, opts SampleOptions) {
 	}
 }
 
+// TestACompleteFolderLosesItsParts, which a kill after its last record leaves, unless another process has the lock.
+func TestACompleteFolderLosesItsParts(t *testing.T) {
+	t.Parallel()
+	opts := tinyShare(t, asLoDA, true).options(t, 7)
+	mustSample(t, opts)
+	left := filepath.Join(opts.Out, partsFolder)
+	must(t, os.Mkdir(left, 0o755))
+	must(t, os.WriteFile(filepath.Join(left, "0.dploda"), nil, 0o644))
+	lock, err := disk.TryLock(filepath.Join(left, lockFile), 0o644)
+	must(t, err)
+	if !mustSample(t, opts).Complete || !disk.Exists(left, "0.dploda") {
+		t.Error("a locked folder is not complete, or has lost a part")
+	}
+	lock.Close()
+	if mustSample(t, opts).Drawn != 0 || disk.Exists(left) {
+		t.Error("images were drawn, or the parts stay")
+	}
+}
+
 func TestMoreImagesKeepThoseOfEveryFormat(t *testing.T) {
 	t.Parallel()
 	r := tinyShare(t, asLoDA, true)
