@@ -8,8 +8,12 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-// mostFitSteps bounds a training that was lengthened: a third of that of a config from `init`.
-const mostFitSteps = 4000
+// These bound a training that was lengthened.
+const (
+	mostFitSteps = 4000 // a third of that of a config from `init`
+	// mostFitEpochs is for sets of a few batches: each epoch sends the whole network to a worker and back.
+	mostFitEpochs = 500
+)
 
 // Longer returns the epochs of the next attempt at a classifier that does not fit its images yet.
 // It is 0 if the classifier fits, if there is nothing to learn, or if twice the steps would be too many.
@@ -19,7 +23,7 @@ func Longer(c *results.Classifier, images dataset.Dataset, batch int) (epochs in
 		return 0
 	}
 	perEpoch := (c.TrainedImages + batch - 1) / batch
-	if epochs = min(4*c.Epochs, mostFitSteps/perEpoch); epochs < 2*c.Epochs {
+	if epochs = min(4*c.Epochs, mostFitSteps/perEpoch, mostFitEpochs); epochs < 2*c.Epochs {
 		return 0
 	}
 	return epochs
