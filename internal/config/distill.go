@@ -19,13 +19,3 @@ func DefaultDistill() *Distill { return &Distill{Rounds: 5, PerClass: 100, Steps
 
 // MostDistillSteps bounds distill.steps.
 const MostDistillSteps = 1000
-
-func (r *RunSpec) checkDistill(c *checker) {
-	d := r.Distill
-	c.require("distill", r.Teacher != nil, "needs the section teacher, whose features it clusters and who labels its images")
-	c.require("distill.epsilon", d.Epsilon > 0 && d.Epsilon <= 1000, "must be given: the part of privacy.epsilon that the clusters would cost by themselves, for example two thirds of it, not %v", d.Epsilon)
-	c.within("distill.clusters", d.Clusters, 0, 256)
-	c.within("distill.rounds", d.Rounds, 1, 100)
-	c.positive("distill.per_class", d.PerClass, maxImages)
-	c.within("distill.steps", d.Steps, 10, MostDistillSteps)
-}

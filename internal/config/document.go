@@ -310,8 +310,7 @@ func (d *document) decode(dst any) error {
 // translate gives the library's errors our form. Mistyped values do not get
 // here: checkValue has seen them; numbers out of range do.
 func (d *document) translate(err error) error {
-	var positioned yaml.Error
-	if errors.As(err, &positioned) && positioned.GetToken() != nil {
+	if positioned, ok := errors.AsType[yaml.Error](err); ok && positioned.GetToken() != nil {
 		return d.fail(positioned.GetToken(), "%s: %s", positioned.GetMessage(), syntax)
 	}
 	return fmt.Errorf("%s: %w", d.name, err)

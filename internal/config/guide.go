@@ -58,5 +58,5 @@ func (r *RunSpec) checkThumbnailSize(c *checker) {
 func (r *RunSpec) checkThumbnail(c *checker) {
 	r.checkThumbnailSize(c)
 	c.require("thumbnail", r.Guide != nil, "needs the section guide, which enlarges the thumbnails")
-	c.require("thumbnail", r.Teacher == nil && (r.Mixture == nil || r.Mixture.Format >= LayoutFormat), "goes with neither a teacher nor a mixture of format 3")
+	c.require("thumbnail", r.Mixture == nil || r.Mixture.Format >= LayoutFormat, "does not go with a mixture of format 3")
 }

@@ -130,7 +130,7 @@ func parse[T any, S spec[T]](name string, content []byte, env Lookup, s S) (S, e
 	if err := doc.decode(s); err != nil {
 		return nil, err
 	}
-	overrides, err := applyEnvironment(s, env)
+	overrides, err := applyEnvironment((*T)(s), env)
 	if err != nil {
 		return nil, err
 	}
@@ -168,8 +168,7 @@ func setValue(key, text string, field reflect.Value) error {
 	}
 	d := &document{lines: strings.Split(text, "\n"), keys: map[string]place{}}
 	node, err := d.value(key, file.Docs[0].Body, field.Type())
-	var slip *SyntaxError
-	if errors.As(err, &slip) {
+	if slip, ok := errors.AsType[*SyntaxError](err); ok {
 		return errors.New(slip.Problem)
 	}
 	if err := yaml.NodeToValue(node, field.Addr().Interface()); err != nil {
@@ -178,22 +177,7 @@ func setValue(key, text string, field reflect.Value) error {
 	return nil
 }
 
-// leaves are the keys of a struct type that hold values, as "section.key".
-func leaves(t reflect.Type) (keys []string) {
-	for f := range fields(t) {
-		key := yamlName(f)
-		if inner := section(f.Type); inner != nil {
-			for _, k := range leaves(inner) {
-				keys = append(keys, key+"."+k)
-			}
-			continue
-		}
-		keys = append(keys, key)
-	}
-	return keys
-}
-
-// find is the field of a key that leaves returned. A section that is absent is added with its
+// find is the field of a key that Keys lists. A section that is absent is added with its
 // defaults.
 func find(v reflect.Value, key string) (field reflect.Value, added bool) {
 	name, rest, nested := strings.Cut(key, ".")

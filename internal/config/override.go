@@ -30,13 +30,14 @@ func Variable(key string) string {
 }
 
 // applyEnvironment sets the keys that the environment names.
-func applyEnvironment(s any, env Lookup) (overrides []Override, err error) {
+func applyEnvironment[T any](s *T, env Lookup) (overrides []Override, err error) {
 	if env == nil {
 		return nil, nil
 	}
-	for _, key := range leaves(reflect.TypeOf(s).Elem()) {
+	for _, k := range Keys(new(withSections(*new(T)))) {
+		key := k.Path
 		text, ok := env(Variable(key))
-		if !ok {
+		if !ok || k.Section() != nil {
 			continue
 		}
 		field, added := find(reflect.ValueOf(s).Elem(), key)

@@ -1,10 +1,5 @@
 package config
 
-import (
-	"strings"
-	"unicode"
-)
-
 // PretrainSpec is the training of a base model on public images.
 type PretrainSpec struct {
 	// Name is the name of the new base.
@@ -236,23 +231,8 @@ func (p *PretrainSpec) Validate() error {
 		c.require("autoencoder", p.Start == "", "is for a network that begins anew: one with a start works on what that does, pixels or its autoencoder's latents")
 		p.Autoencoder.check(&c)
 	}
-	if p.Knowledge != nil {
-		p.Knowledge.check(&c)
-	}
-	return c.err()
-}
 
-func (k Knowledge) check(c *checker) {
-	c.require("knowledge.encoder", k.Encoder != "" || k.Images > 0, "must name a ResNet's folder or a file by 'dploda features', or knowledge.images how many public images come along")
-	c.require("knowledge.side", k.Side == 0 || k.Side >= 8 && k.Side <= 512, "must be 8 to 512, or 0 for the usual 96, not %d", k.Side)
-	c.within("knowledge.stages", k.Stages, 0, 3)
-	c.within("knowledge.images", k.Images, 0, maxImages)
-	for _, said := range []struct{ key, text, what string }{
-		{"knowledge.source", k.Source, "where the images are from"}, {"knowledge.licence", k.Licence, "under which licence the images may be passed on"},
-	} {
-		c.require(said.key, k.Images == 0 || strings.TrimSpace(said.text) != "", "must say %s: runs may hand some of them out", said.what)
-		c.require(said.key, !strings.ContainsFunc(said.text, unicode.IsControl), "must be one line of text")
-	}
+	return c.err()
 }
 
 func (u UNet) check(c *checker) {

@@ -304,15 +304,7 @@ func (r *RunSpec) Validate() error {
 		r.checkTuningInputs(&c)
 		return c.err()
 	}
-	if r.Prototypes != nil {
-		r.Prototypes.check(&c)
-	}
-	if r.Teacher != nil {
-		r.Teacher.check(&c)
-	}
-	if r.Distill != nil {
-		r.checkDistill(&c)
-	}
+
 	if r.Thumbnail != nil {
 		r.checkThumbnail(&c)
 	}
@@ -362,13 +354,6 @@ func (p Privacy) check(c *checker, d Data) {
 	c.require("privacy.delta", p.Delta > 0 && p.Delta < 1, "must lie between 0 and 1, not %v", p.Delta)
 	c.require("privacy.delta", size == 0 || p.Delta < 1/float64(size),
 		"must be less than 1/data.nominal_size, not %v: a larger one allows one of the %d %s to be published", p.Delta, size, d.counted())
-}
-
-func (p Prototypes) check(c *checker) {
-	c.within("prototypes.clusters", p.Clusters, 1, 64)
-	c.within("prototypes.rounds", p.Rounds, 1, 32)
-	c.require("prototypes.noise_multiplier", p.NoiseMultiplier > 0 && p.NoiseMultiplier <= 1e6, "must be more than 0 and at most 1e6, not %v", p.NoiseMultiplier)
-	c.within("prototypes.size", p.Size, 2, 64)
 }
 
 func (a Adapter) check(c *checker) {

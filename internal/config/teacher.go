@@ -18,22 +18,7 @@ type Teacher struct {
 	LeastLikeness float64 `yaml:"least_likeness"`
 }
 
-// The values of teacher.public_images.
-const (
-	PublicNever   = "never"
-	PublicIfAlike = "if-alike"
-)
-
 // DefaultTeacher is the section before its keys are read, if there is one.
 func DefaultTeacher() *Teacher {
-	return &Teacher{Steps: 32, Temperature: 4, Trust: 1, PublicImages: PublicNever, LeastLikeness: 0.15}
-}
-
-func (t Teacher) check(c *checker) {
-	c.require("teacher.epsilon", t.Epsilon > 0 && t.Epsilon <= 1000, "must be given: the part of privacy.epsilon that the teacher would cost by itself, for example half of it, not %v", t.Epsilon)
-	c.within("teacher.steps", t.Steps, 2, 10_000)
-	c.require("teacher.temperature", t.Temperature >= 0.01 && t.Temperature <= 100, "must lie from 0.01 to 100, not %v", t.Temperature)
-	c.require("teacher.trust", t.Trust >= 0 && t.Trust <= 1, "must lie from 0 to 1, not %v", t.Trust)
-	c.oneOf("teacher.public_images", t.PublicImages, PublicNever, PublicIfAlike)
-	c.require("teacher.least_likeness", t.LeastLikeness >= 0 && t.LeastLikeness <= 1, "must lie from 0 to 1, not %v", t.LeastLikeness)
+	return &Teacher{Steps: 32, Temperature: 4, Trust: 1, PublicImages: "never", LeastLikeness: 0.15}
 }

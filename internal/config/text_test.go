@@ -82,7 +82,12 @@ func everySection(t *testing.T, spec, defaults any, first map[string]string) {
 	if got := string(marshal(textOf(later.Interface(), usual.Interface(), first))); got != want {
 		t.Errorf("later keys at their defaults change the text: %s", cmp.Diff(want, got))
 	}
-	sections := slices.DeleteFunc(leaves(later.Type()), func(key string) bool { return !strings.HasSuffix(key, laterKey) })
+	var sections []string
+	for _, k := range keysOf("", later) {
+		if strings.HasSuffix(k.Path, laterKey) {
+			sections = append(sections, k.Path)
+		}
+	}
 	if len(sections) < len(first) { // a later version has more
 		t.Errorf("%d sections have a later key, and the first release had %d: %q", len(sections), len(first), sections)
 	}

@@ -21,8 +21,10 @@ func RefuseRun(r *config.RunSpec) error {
 	switch {
 	case r.Prototypes != nil:
 		return superseded("the section prototypes", "leave it out or "+byInit)
-	case r.Teacher != nil: // which distill needs
+	case r.Teacher != nil:
 		return superseded("the section teacher", "leave it out or "+byInit)
+	case r.Distill != nil:
+		return superseded("the section distill", "leave it out or "+byInit)
 	case r.Mixture != nil && !r.Mixture.Current() && !r.Mixture.ForLatents():
 		return superseded(fmt.Sprint("mixture.format ", r.Mixture.Format), byInit)
 	case r.Guide != nil && r.Guide.Format == 0:

@@ -1,6 +1,0 @@
-data:
-  kind: idx
-  public: false
-  class_names: [cat, dog]
-  nominal_size: 1000
-prototypes: {rounds: 33}
