@@ -3,6 +3,7 @@ package audit
 import (
 	"math"
 
+	"gonum.org/v1/gonum/mathext"
 	"gonum.org/v1/gonum/stat/distuv"
 )
 
@@ -44,36 +45,15 @@ func equalBound(n int, sigma, alarm float64) int {
 	return n
 }
 
-// binomialTail returns P(Bin(n, p) ≥ k), summed from k away from the mean: every
-// term is positive and smaller than the one before.
+// binomialTail returns P(Bin(n, p) ≥ k), the incomplete beta function I_p(k, n − k + 1).
 func binomialTail(n, k int, p float64) float64 {
 	switch {
 	case k <= 0:
 		return 1
-	case k > n || p <= 0:
+	case k > n:
 		return 0
-	case p >= 1:
-		return 1
-	case float64(k) <= float64(n)*p:
-		return 1 - binomialTail(n, n-k+1, 1-p)
 	}
-	term := binomialTerm(n, k, p)
-	sum, odds := 0.0, p/(1-p)
-	for i := k; i <= n && term > sum*1e-17; i++ {
-		sum += term
-		term *= float64(n-i) / float64(i+1) * odds
-	}
-	return math.Min(1, sum)
-}
-
-// binomialTerm returns P(Bin(n, p) = k) for p in (0, 1).
-func binomialTerm(n, k int, p float64) float64 {
-	return math.Exp(logGamma(n+1) - logGamma(k+1) - logGamma(n-k+1) + float64(k)*math.Log(p) + float64(n-k)*math.Log1p(-p))
-}
-
-func logGamma(x int) float64 {
-	l, _ := math.Lgamma(float64(x))
-	return l
+	return mathext.RegIncBeta(float64(k), float64(n-k+1), min(max(p, 0), 1))
 }
 
 // atLeast returns the lower limit of Clopper and Pearson 1934: after k successes
@@ -122,7 +102,7 @@ func oneRunP(n, guesses, correct int, epsilon, delta float64) float64 {
 	right := 1 / (1 + math.Exp(-epsilon))
 	below, most := 0.0, 0.0
 	for i := 1; i <= correct; i++ {
-		below += binomialTerm(guesses, correct-i, right)
+		below += distuv.Binomial{N: float64(guesses), P: right}.Prob(float64(correct - i))
 		most = math.Max(most, below/float64(i))
 	}
 	return math.Min(1, binomialTail(guesses, correct, right)+2*float64(n)*delta*most)
@@ -131,6 +111,6 @@ func oneRunP(n, guesses, correct int, epsilon, delta float64) float64 {
 // oneRunBound returns the lower bound on ε at δ that exceeds a mechanism's ε with
 // probability at most alarm.
 func oneRunBound(n, guesses, correct int, delta, alarm float64) float64 {
-	const largest = 30 // above it binomialTerm would lose the chance of a wrong guess
+	const largest = 30 // above it rounding would lose the chance of a wrong guess
 	return bisect(0, largest, func(epsilon float64) bool { return oneRunP(n, guesses, correct, epsilon, delta) <= alarm })
 }

@@ -151,3 +151,8 @@ func gaussianEpsilon(mu, delta float64) float64 {
 		return n.CDF(mu/2-e/mu)-math.Exp(e)*n.CDF(-mu/2-e/mu) > delta
 	})
 }
+
+// binomialTerm returns P(Bin(n, p) = k).
+func binomialTerm(n, k int, p float64) float64 {
+	return distuv.Binomial{N: float64(n), P: p}.Prob(float64(k))
+}

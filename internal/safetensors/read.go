@@ -5,10 +5,12 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 )
@@ -133,61 +135,36 @@ func readHeader(r io.Reader, size int64) (header []byte, dataSize uint64, err er
 	return header, rest - n, nil
 }
 
-// parseHeader reads the JSON object token by token at its top level, since
-// the format forbids duplicate keys and a map would swallow them.
+// parseHeader returns the entries by name. The decoder refuses a name that is given twice, as the format does.
 func parseHeader(header []byte) (entries []entry, metadata map[string]string, err error) {
-	dec := json.NewDecoder(bytes.NewReader(header))
-	if open, err := dec.Token(); err != nil || open != json.Delim('{') {
+	var object map[string]jsontext.Value
+	err = json.Unmarshal(header, &object)
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok && syntax.Err == jsontext.ErrDuplicateName {
+		return nil, nil, fmt.Errorf("its header gives the name %q twice", syntax.JSONPointer.LastToken())
+	} else if err != nil || object == nil {
 		return nil, nil, errors.New("its header is not a JSON object")
 	}
-	seen := map[string]bool{}
-	for dec.More() {
-		token, err := dec.Token()
-		if err != nil {
-			return nil, nil, fmt.Errorf("its header is not JSON: %w", err)
-		}
-		name := token.(string) // the decoder refuses other keys
-		if seen[name] {
-			return nil, nil, fmt.Errorf("its header names %q twice", name)
-		}
-		seen[name] = true
+	for _, name := range slices.Sorted(maps.Keys(object)) {
 		if name == metadataKey {
-			if err := dec.Decode(&metadata); err != nil {
-				return nil, nil, fmt.Errorf("its metadata are not strings: %w", err)
+			if json.Unmarshal(object[name], &metadata) != nil {
+				return nil, nil, errors.New("its metadata are not strings")
 			}
 			continue
 		}
-		e, err := parseEntry(dec, name)
-		if err != nil {
-			return nil, nil, err
+		var fields struct {
+			DType   string   `json:"dtype"`
+			Shape   []int    `json:"shape"`
+			Offsets []uint64 `json:"data_offsets"`
 		}
-		entries = append(entries, e)
-	}
-	if _, err := dec.Token(); err != nil {
-		return nil, nil, fmt.Errorf("its header is not JSON: %w", err)
-	}
-	if _, err := dec.Token(); err != io.EOF {
-		return nil, nil, errors.New("its header goes on after the JSON object")
+		if json.Unmarshal(object[name], &fields) != nil {
+			return nil, nil, fmt.Errorf("its header entry of tensor %q is malformed", name)
+		}
+		if fields.DType == "" || fields.Shape == nil || len(fields.Offsets) != 2 {
+			return nil, nil, fmt.Errorf("its header entry of tensor %q lacks dtype, shape or two data_offsets", name)
+		}
+		entries = append(entries, entry{name: name, dtype: fields.DType, dims: fields.Shape, begin: fields.Offsets[0], end: fields.Offsets[1]})
 	}
 	return entries, metadata, nil
-}
-
-func parseEntry(dec *json.Decoder, name string) (entry, error) {
-	var fields struct {
-		DType   *string   `json:"dtype"`
-		Shape   *[]int    `json:"shape"`
-		Offsets *[]uint64 `json:"data_offsets"`
-	}
-	if err := dec.Decode(&fields); err != nil {
-		return entry{}, fmt.Errorf("its header entry of tensor %q is malformed: %w", name, err)
-	}
-	if fields.DType == nil || fields.Shape == nil || fields.Offsets == nil || len(*fields.Offsets) != 2 {
-		return entry{}, fmt.Errorf("its header entry of tensor %q lacks dtype, shape or two data_offsets", name)
-	}
-	return entry{
-		name: name, dtype: *fields.DType, dims: *fields.Shape,
-		begin: (*fields.Offsets)[0], end: (*fields.Offsets)[1],
-	}, nil
 }
 
 // checkLayout sorts the entries by offset and checks that each has the bytes
