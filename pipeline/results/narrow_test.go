@@ -20,7 +20,8 @@ const narrowFaults = `(() => {
 			const range = new Range();
 			range.setStart(texts.currentNode, word.index);
 			range.setEnd(texts.currentNode, word.index + word[0].length);
-			if (range.getClientRects().length > 1) found.push("broken: " + word[0]);
+			const boxes = [...range.getClientRects()]; // a styled first letter has its own, on the same line
+			if (boxes.some(b => b.top > boxes[0].top + boxes[0].height / 2)) found.push("broken: " + word[0]);
 		}
 	}
 	for (const e of document.images) if (!e.naturalWidth || e.width < Math.max(80, e.naturalWidth)) found.push("shrunk: " + e.alt);
