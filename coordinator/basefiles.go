@@ -7,9 +7,6 @@ import (
 	"github.com/dploda/dploda/internal/cluster/blobs"
 )
 
-// MaxPublic bounds a public file, in bytes.
-const MaxPublic = blobs.MaxPublic
-
 // PutPublic makes a public file durable on a quorum. ErrDeposed says that this
 // replica does not lead.
 func (s *Store) PutPublic(ctx context.Context, b []byte) error {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/sites"
 )
 
@@ -248,12 +247,6 @@ func (c *Coordinator) Charged(phase string) (at []int) {
 
 // Export returns the ledger as one file's content; see ledger.Import.
 func (c *Coordinator) Export() []byte { return ledger.Export(c.Events()) }
-
-// Mechanisms returns the run's admitted phases.
-func (c *Coordinator) Mechanisms() []plan.Mechanism {
-	r, _ := c.ledger.fsm.run(c.run)
-	return slices.Clone(r.Admit.Phases)
-}
 
 // Close forgets the run's secret and closes the site that Open opened. The fleet
 // stays open.

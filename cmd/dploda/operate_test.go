@@ -249,7 +249,7 @@ func TestPrivateRunOnACluster(t *testing.T) {
 			t.Fatal(err)
 		}
 		chains = append(chains, fmt.Sprint(events))
-		v, err := statedir.VerifyLedger("", o.state(name))
+		v, err := statedir.VerifyEntries(events, name)
 		if err != nil || v.Runs != 2 {
 			t.Error(v, err)
 		}

@@ -108,8 +108,7 @@ func work(ctx context.Context, o WorkerOptions, client *api.Client, state *worke
 		if !joined {
 			servers.urls = nil
 		}
-		var refused api.Refused
-		if errors.As(err, &refused) || errors.Is(err, worker.ErrDevice) {
+		if _, ok := errors.AsType[api.Refused](err); ok || errors.Is(err, worker.ErrDevice) {
 			return err
 		}
 		if err == nil || joined {

@@ -144,8 +144,7 @@ func ownersError(folder, detail string) error {
 // ForOwner is an error in the words that the owner of the data may read, which
 // say so: for the terminal and nothing else.
 func ForOwner(err error) string {
-	var private *owner.Error
-	if errors.As(err, &private) {
+	if private, ok := errors.AsType[*owner.Error](err); ok {
 		return terminal.OwnersEyes + terminal.Harmless(private.Detail)
 	}
 	return err.Error()

@@ -40,21 +40,15 @@ var jsonKinds = []struct {
 	{[]string{"seconds"}, inspectTimings},
 	{[]string{"false_alarms", "rows"}, inspectAudit},
 	{[]string{"rows", "cells_left"}, inspectComparison},
-	{[]string{"results_sha256", "cells"}, func(path string, _ []byte) (facts, error) {
-		return note("comparison-statement", "the privacy statement of a comparison; check it with 'dploda ledger verify'")(path)
-	}},
-	{[]string{"format", "sample", "evaluate"}, func(path string, _ []byte) (facts, error) {
-		return note("devices", "the device types that drew a stage's images and trained its classifiers")(path)
-	}},
-	{[]string{"_class_name", "unet", "scheduler"}, func(path string, _ []byte) (facts, error) {
-		return note("pipeline-index", "the parts and settings by which diffusers draws images from this folder")(path)
-	}},
-	{[]string{"_class_name", "num_train_timesteps"}, func(path string, _ []byte) (facts, error) {
-		return note("scheduler", "the noise schedule of the network beside it, for diffusers")(path)
-	}},
-	{[]string{"peft_type", "target_modules"}, func(path string, _ []byte) (facts, error) {
-		return note("peft-config", "how PEFT attaches the adapter beside it")(path)
-	}},
+	{[]string{"results_sha256", "cells"}, jsonNote("comparison-statement", "the privacy statement of a comparison; check it with 'dploda ledger verify'")},
+	{[]string{"format", "sample", "evaluate"}, jsonNote("devices", "the device types that drew a stage's images and trained its classifiers")},
+	{[]string{"_class_name", "unet", "scheduler"}, jsonNote("pipeline-index", "the parts and settings by which diffusers draws images from this folder")},
+	{[]string{"_class_name", "num_train_timesteps"}, jsonNote("scheduler", "the noise schedule of the network beside it, for diffusers")},
+	{[]string{"peft_type", "target_modules"}, jsonNote("peft-config", "how PEFT attaches the adapter beside it")},
+}
+
+func jsonNote(kind, about string) func(string, []byte) (facts, error) {
+	return func(path string, _ []byte) (facts, error) { return note(kind, about)(path) }
 }
 
 // inspectJSON errors without a word of the content: a file that is damaged may

@@ -29,19 +29,6 @@ func ReadLedger(state string) ([][]byte, error) {
 	return coordinator.ReadLedger(dir)
 }
 
-// ShowLedger describes the site's ledger: its domains and its runs.
-func ShowLedger(state string) (value any, text string, err error) {
-	events, err := ReadLedger(state)
-	if err != nil {
-		return nil, "", err
-	}
-	dir, err := Dir(state)
-	if err != nil {
-		return nil, "", err
-	}
-	return DescribeLedger(events, dir)
-}
-
 // siteLedger encodes as 'dploda inspect' says an exported ledger.
 type siteLedger struct {
 	Kind string `json:"kind"`
@@ -49,8 +36,7 @@ type siteLedger struct {
 	*privacy.Ledger
 }
 
-// DescribeLedger is ShowLedger of a ledger's entries, which are verified, from
-// where.
+// DescribeLedger verifies a ledger's entries, and describes its domains and runs. where names the ledger.
 func DescribeLedger(events [][]byte, where string) (value any, text string, err error) {
 	view, err := ledger.Verify(events)
 	if err != nil {
@@ -65,16 +51,6 @@ func DescribeLedger(events [][]byte, where string) (value any, text string, err 
 	fmt.Fprintf(&t, "%s: the site's ledger of %s in %s, its chain verified\n", where, terminal.Count(len(l.Runs), "run"), terminal.Count(l.Entries, "entry"))
 	l.Rows(&t)
 	return f, terminal.Harmless(t.String()), nil
-}
-
-// ExportLedger copies the site's ledger into a file, which 'dploda ledger
-// verify' reads on any machine.
-func ExportLedger(state, out string) error {
-	events, err := ReadLedger(state)
-	if err != nil {
-		return err
-	}
-	return WriteLedger(ledger.Export(events), out)
 }
 
 // WriteLedger writes an export into a new file.
@@ -93,24 +69,8 @@ type LedgerVerification struct {
 	JointRuns []privacy.JointRun `json:"joint_runs,omitempty"`
 }
 
-// VerifyLedger replays an exported ledger or, with an empty path, the site's: it
-// checks the chain and every rule of the state machine, and computes the
-// domains' limits and the runs' costs again.
-func VerifyLedger(path, state string) (*LedgerVerification, error) {
-	var events [][]byte
-	var err error
-	if path != "" {
-		events, err = privacy.ReadLedger(path)
-	} else if events, err = ReadLedger(state); err == nil {
-		path, err = Dir(state)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return VerifyEntries(events, path)
-}
-
-// VerifyEntries is VerifyLedger of a ledger's entries, from where.
+// VerifyEntries replays a ledger: it checks the chain and every rule of the state machine, and
+// computes the domains' limits and the runs' costs again. where names the ledger.
 func VerifyEntries(events [][]byte, where string) (*LedgerVerification, error) {
 	view, err := domain.Verify(events)
 	if err != nil {

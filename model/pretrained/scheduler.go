@@ -61,8 +61,7 @@ func quoteNonFinite(content []byte) []byte {
 func parseScheduler(content []byte, t *Traits) error {
 	var s scheduler
 	if err := json.Unmarshal(quoteNonFinite(content), &s); err != nil {
-		var mistyped *json.UnmarshalTypeError
-		if errors.As(err, &mistyped) && mistyped.Field != "" {
+		if mistyped, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && mistyped.Field != "" {
 			return fmt.Errorf("%s must not be a %s", mistyped.Field, mistyped.Value)
 		}
 		return errors.New("it is not a JSON object")

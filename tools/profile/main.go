@@ -169,7 +169,7 @@ const (
 	kernelFrame  = `internal/device/cpu/kernel\.`
 	opListFrame  = `internal/device/cpu\.\(\*stream\)\.Run$`
 	updateFrame  = `internal/device/cpu\.(\(\*optimizer\)\.Step|\(\*weightStore\)\.pack|\(\*stream\)\.(Reduce|ZeroGradient))$` // kernels on a GPU, without a transfer
-	readingFrame = `dploda/dataset[./]|dploda/pipeline/inputs\.`
+	readingFrame = `dploda/dataset[./]|dploda/internal/inputs\.`
 )
 
 // printShares says how much of the processor time is in the kernels, and how much a GPU would take over.

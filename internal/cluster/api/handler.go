@@ -319,8 +319,7 @@ func decode[T any](r *http.Request) (v T, err error) {
 		}
 		err = errors.New("there is more after its end")
 	}
-	var large *http.MaxBytesError
-	if errors.As(err, &large) {
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return v, err
 	}
 	if errors.Is(err, io.EOF) {

@@ -66,8 +66,7 @@ func (n *Node) send(ctx context.Context, to replica.Server, q request) ([]byte, 
 	r.Header.Set(sequenceHeader, strconv.FormatUint(q.sequence, 10))
 	resp, err := n.o.Client(replica.Name(to.ID)).Do(r)
 	if err != nil {
-		var where *url.Error
-		if errors.As(err, &where) { // it repeats the whole address
+		if where, ok := errors.AsType[*url.Error](err); ok { // it repeats the whole address
 			err = where.Err
 		}
 		return nil, err

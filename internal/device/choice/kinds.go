@@ -28,9 +28,6 @@ var processorKind = regexp.MustCompile(`^cpu-(f32|i16|bf16(-[0-9a-z]+)*)-[1-9][0
 // GPU reports whether a kind of device is a GPU's, and not a processor's.
 func GPU(kind string) bool { return strings.HasPrefix(kind, "cuda-") }
 
-// BFloat16GPU reports whether a kind is that of a GPU which computes in bfloat16.
-func BFloat16GPU(kind string) bool { return GPU(kind) && strings.Contains(kind, "-bf16-") }
-
 // Float32 reports whether a kind is that of a processor which computes in float32 throughout.
 func Float32(kind string) bool { return strings.HasPrefix(kind, "cpu-f32-") }
 

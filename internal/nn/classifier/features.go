@@ -26,9 +26,6 @@ type Features struct {
 // Dimensions is the number of features of an image.
 func (f *Features) Dimensions() int { return widths[len(widths)-1] }
 
-// Convolutions are the CNN's weights and biases.
-func (f *Features) Convolutions() []safetensors.Tensor { return f.tensors }
-
 // The keys of a features file's metadata.
 const (
 	keyFeatures = "dploda.features" // the format

@@ -5,7 +5,6 @@ package encoder
 
 import (
 	"context"
-	"math"
 
 	"gonum.org/v1/gonum/mat"
 
@@ -24,10 +23,6 @@ type Encoder struct {
 
 // Directions is how many directions of the features are kept at most.
 const Directions = 512
-
-// leastVariance is what a direction's variance must be of the first one's: in others the
-// public images are all alike, and whitening would blow up what rounding leaves.
-const leastVariance = 1e-6
 
 // Dimensions is the length of an image's vector. The first dimensions are those in which the
 // public images differ most.
@@ -82,14 +77,4 @@ func (n *Network) Table(ctx context.Context, dev device.Device, threads int, ima
 		rows.SetRow(i, features)
 		return nil
 	})
-}
-
-// largest is the element of the largest magnitude.
-func largest(v mat.Vector) (l float64) {
-	for k := range v.Len() {
-		if w := v.AtVec(k); math.Abs(w) > math.Abs(l) {
-			l = w
-		}
-	}
-	return l
 }

@@ -151,3 +151,17 @@ func (n *Network) halved() *Network {
 	}
 	return &h
 }
+
+// leastVariance is what a direction's variance must be of the first one's: in others the
+// public images are all alike, and whitening would blow up what rounding leaves.
+const leastVariance = 1e-6
+
+// largest is the element of the largest magnitude.
+func largest(v mat.Vector) (l float64) {
+	for k := range v.Len() {
+		if w := v.AtVec(k); math.Abs(w) > math.Abs(l) {
+			l = w
+		}
+	}
+	return l
+}

@@ -16,8 +16,7 @@ import (
 // impossible is the row of an ε that no noise reaches.
 func (f *Forecast) impossible(epsilon float64, err error) Row {
 	row := Row{Epsilon: epsilon, Verdict: Impossible, Problem: err.Error(), Advice: "choose a larger ε, or fewer finetune.steps"}
-	var noRoom *runplan.NoRoomError
-	if errors.As(err, &noRoom) {
+	if noRoom, ok := errors.AsType[*runplan.NoRoomError](err); ok {
 		row.Problem, row.Advice = noRoom.Problem, noRoom.Remedy
 	}
 	return row
