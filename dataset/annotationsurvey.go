@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/survey"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
@@ -25,13 +26,13 @@ type FoundAnnotations struct {
 	Counts []int `json:"counts"`
 	Empty  int   `json:"empty"`
 	// Unusable are the images whose annotation is missing or wrong.
-	Unusable  []Unreadable `json:"unusable,omitempty"`
-	Questions []string     `json:"questions,omitempty"`
-	Remarks   []string     `json:"remarks,omitempty"`
+	Unusable  []Unreadable  `json:"unusable,omitempty"`
+	Questions problem.Notes `json:"questions,omitempty"`
+	Remarks   problem.Notes `json:"remarks,omitempty"`
 	// Unscored says that the held-out images have no annotations.
 	Unscored bool `json:"unscored,omitempty"`
 	// Undecided are the settings that a few units would decide, each with the flags that declare it.
-	Undecided []string `json:"undecided,omitempty"`
+	Undecided problem.Notes `json:"undecided,omitempty"`
 	// PlaceUnits counts the units that take their annotations from each of the Places.
 	PlaceUnits []int `json:"-"`
 
@@ -47,7 +48,7 @@ type surveyedFile struct {
 // setAside reports that the owner does without annotations, and remarks on it.
 func (f *Found) setAside(a *FoundAnnotations, given survey.Annotations) bool {
 	if given.None {
-		f.Remarks = append(f.Remarks, a.Line()+" are set aside, as --annotations none says: "+survey.ComeWithout)
+		f.Remarks = append(f.Remarks, problem.SetAside.New(a.Line()+" are set aside, as --annotations none says: "+survey.ComeWithout))
 	}
 	return given.None
 }
@@ -92,7 +93,7 @@ func (f *Found) surveyAnnotations(p *survey.Proposal, known Known, root string, 
 		sight()
 	}
 	if wrong := census.MostlyWrong(); wrong != nil && !given.Asked() && known.Table.Label != "" && a.Places[0].At == f.Table.File { // the owner is after its labels
-		f.Annotations, f.Remarks = nil, append(f.Remarks, fmt.Sprintf("%s are set aside, since most are wrong (one image %v): %s", a.Line(), wrong, survey.ComeWithout))
+		f.Annotations, f.Remarks = nil, append(f.Remarks, problem.SetAside.Errorf("%s are set aside, since most are wrong (one image %v): %s", a.Line(), wrong, survey.ComeWithout))
 		return nil
 	}
 	if a.ask(cmp.Or(err, a.complete(census, names, valueNames, given))); a.Kinds == nil {
@@ -127,9 +128,9 @@ func (a *FoundAnnotations) namesOfValues(r *annotation.Reader, p *survey.Proposa
 	case given.Kinds != nil && !slices.ContainsFunc(given.Kinds, func(kind string) bool { return !strings.Contains(kind, "=") }):
 		return names, nil
 	case names.Rivals != nil:
-		err = fmt.Errorf("%s and %s give the categories different names: say --ignore with the wrong one, or --kind NAME=NUMBER for each", names.File, names.Rivals[0])
+		err = problem.RivalNames.Errorf("%s and %s give the categories different names: say --ignore with the wrong one, or --kind NAME=NUMBER for each", names.File, names.Rivals[0])
 	case names.Others != nil:
-		a.Remarks = append(a.Remarks, fmt.Sprintf("the categories are called as in %s, and not as in %s", names.File, layout.Joined(names.Others)))
+		a.Remarks = append(a.Remarks, problem.Aside.Errorf("the categories are called as in %s, and not as in %s", names.File, layout.Joined(names.Others)))
 	}
 	return names, err
 }
@@ -138,7 +139,7 @@ func (a *FoundAnnotations) namesOfValues(r *annotation.Reader, p *survey.Proposa
 func (a *FoundAnnotations) ask(err error) {
 	if err != nil {
 		a.Kinds, a.Values = nil, nil
-		a.Questions = append(a.Questions, fmt.Sprintf("%s cannot be read as they are, since %v; %s", a.Line(), err, survey.DoWithout))
+		a.Questions = append(a.Questions, fmt.Errorf("%s cannot be read as they are, since %w; %s", a.Line(), problem.BadAnnotations.Default(err), survey.DoWithout))
 	}
 }
 
@@ -153,13 +154,13 @@ func (a *FoundAnnotations) complete(census *annotation.Census, names []string, v
 		case annotation.IsConflict(s.Err):
 			return fmt.Errorf("%s %w", names[i], s.Err)
 		case s.Err != nil:
-			a.Unusable = append(a.Unusable, Unreadable{names[i], s.Err.Error()})
+			a.Unusable = append(a.Unusable, unreadable(names[i], s.Err, problem.BadAnnotations))
 		default:
 			usable = append(usable, names[i])
 		}
 	}
 	if len(a.Unusable) > len(usable) {
-		return fmt.Errorf("most images are like %s, which %s", a.Unusable[0].File, a.Unusable[0].Reason)
+		return a.Unusable[0].Kind.Errorf("most images are like %s, which %s", a.Unusable[0].File, a.Unusable[0].Reason)
 	}
 	census.Sightings = slices.DeleteFunc(census.Sightings, func(s annotation.Sighting) bool { return s.Err != nil })
 	if err := census.Complete(&a.Spec, valueNames, given.Declared()); err != nil {
@@ -175,10 +176,10 @@ func (a *FoundAnnotations) complete(census *annotation.Census, names []string, v
 	}
 	a.Remarks = slices.Concat(a.Remarks, census.Doubts(), survey.AlikeKinds(a.Kinds))
 	if slices.ContainsFunc(a.Kinds, func(kind string) bool { return strings.HasPrefix(kind, annotation.Unnamed+"_") }) && given.Kinds == nil {
-		a.Remarks = append(a.Remarks, "no file names the categories of these masks or boxes, so they are called after their values: --kind NAME=VALUES names or joins them")
+		a.Remarks = append(a.Remarks, problem.Aside.New("no file names the categories of these masks or boxes, so they are called after their values: --kind NAME=VALUES names or joins them"))
 	}
 	if omitted != nil {
-		a.Remarks = append(a.Remarks, fmt.Sprintf("no category has the values %s, which count as background", layout.Joined(layout.Quoted(omitted))))
+		a.Remarks = append(a.Remarks, problem.OtherCategories.Errorf("no category has the values %s, which count as background", layout.Joined(layout.Quoted(omitted))))
 	}
 	return nil
 }
@@ -207,9 +208,9 @@ func (a *FoundAnnotations) countPlaces(r *annotation.Reader, root string, names 
 func (a *FoundAnnotations) accountFor(r *annotation.Reader, p *survey.Proposal, given survey.Annotations, missing int) {
 	tell := func(text string, bare int) {
 		if bare > 0 && given.Missing == "" {
-			a.Questions = append(a.Questions, fmt.Sprintf("%s, and %s would show no region: correct that or, if it is right, say --unannotated empty", text, terminal.Count(bare, "image")))
+			a.Questions = append(a.Questions, problem.Orphans.Errorf("%s, and %s would show no region: correct that or, if it is right, say --unannotated empty", text, terminal.Count(bare, "image")))
 		} else {
-			a.Remarks = append(a.Remarks, "not used: "+text)
+			a.Remarks = append(a.Remarks, problem.Orphans.New("not used: "+text))
 		}
 	}
 	records, orphans := r.Untaken(p.Images)
@@ -223,7 +224,7 @@ func (a *FoundAnnotations) accountFor(r *annotation.Reader, p *survey.Proposal, 
 		tell(fmt.Sprintf("%s has %s whose image_id it does not list", file, terminal.Count(orphans[file], "object")), a.Empty)
 	}
 	if missing > 0 && a.Missing == annotation.Empty {
-		a.Remarks = append(a.Remarks, fmt.Sprintf("images without an annotation are taken to show no region (%s)", terminal.Count(missing, "image")))
+		a.Remarks = append(a.Remarks, problem.Aside.Errorf("images without an annotation are taken to show no region (%s)", terminal.Count(missing, "image")))
 	}
 }
 
@@ -260,20 +261,20 @@ func (a *FoundAnnotations) Tally() string {
 }
 
 // problems are among those of Found.
-func (a *FoundAnnotations) problems() []string {
+func (a *FoundAnnotations) problems() problem.Notes {
 	if a == nil {
 		return nil
 	}
 	all := slices.Concat(a.Questions, a.Remarks)
 	if a.Unscored {
-		all = append(all, "the held-out images have no annotations, so nothing is scored on them")
+		all = append(all, problem.Aside.New("the held-out images have no annotations, so nothing is scored on them"))
 	}
 	const listed = 5
 	for _, u := range a.Unusable[:min(len(a.Unusable), listed)] {
-		all = append(all, u.File+" "+u.Reason)
+		all = append(all, u.Err())
 	}
 	if n := len(a.Unusable); n > 0 {
-		all = append(all, fmt.Sprintf("a run refuses %s whose annotation is missing or wrong: correct that, or leave such images out with data.unusable: leave_out", terminal.Count(n, "image")))
+		all = append(all, problem.Aside.Errorf("a run refuses %s whose annotation is missing or wrong: correct that, or leave such images out with data.unusable: leave_out", terminal.Count(n, "image")))
 	}
 	return all
 }

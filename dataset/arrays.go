@@ -11,6 +11,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/spool"
 	"github.com/dploda/dploda/internal/format/arrays"
 )
@@ -70,7 +71,7 @@ type npy struct{ *arrays.NPY }
 func openNPY(file io.Reader) (*npy, error) {
 	a, err := arrays.OpenNPY(file)
 	if err == nil && (len(a.Shape) == 0 || len(a.Shape) > 4) {
-		err = fmt.Errorf("has %d dimensions; images have 3 or 4 and labels 1", len(a.Shape))
+		err = problem.ArrayShape.Errorf("has %d dimensions; images have 3 or 4 and labels 1", len(a.Shape))
 	}
 	return &npy{a}, err
 }
@@ -106,7 +107,7 @@ func (a *npy) imageShape() (*labelled, error) {
 	case a.Kind == 'U' || a.Kind == 'S':
 		return nil, errors.New("holds text; images are uint8 from 0 to 255")
 	case len(shape) < 3:
-		return nil, fmt.Errorf("has %d dimensions; images have [n, height, width] or [n, height, width, channels]: reshape it", len(shape))
+		return nil, problem.ArrayShape.Errorf("has %d dimensions; images have [n, height, width] or [n, height, width, channels]: reshape it", len(shape))
 	}
 	steps := make([]int, len(shape))
 	for at, d := 1, 0; d < len(shape); d++ {
@@ -123,13 +124,13 @@ func (a *npy) imageShape() (*labelled, error) {
 		channels := func(d int) bool { return shape[d] == 1 || shape[d] == 3 }
 		switch {
 		case channels(3) && channels(1) && !a.bytes(): // of bytes they have always come last
-			return nil, fmt.Errorf("has the shape %v, in which the channels may come first or last: save it as uint8 with the shape [n, height, width, channels]", shape)
+			return nil, problem.ArrayShape.Errorf("has the shape %v, in which the channels may come first or last: save it as uint8 with the shape [n, height, width, channels]", shape)
 		case channels(3):
 			l.c, l.steps = shape[3], [4]int{steps[0], steps[3], steps[1], steps[2]}
 		case channels(1):
 			l.c, l.h, l.w, l.steps = shape[1], shape[2], shape[3], [4]int(steps)
 		default:
-			return nil, fmt.Errorf("has the shape %v; one dimension of [n, height, width, channels] must be 1 (grey) or 3 (RGB)", shape)
+			return nil, problem.ArrayShape.Errorf("has the shape %v; one dimension of [n, height, width, channels] must be 1 (grey) or 3 (RGB)", shape)
 		}
 	}
 	if plane := l.h * l.w; l.steps[0] == l.c*plane && l.steps[2] == l.w && l.steps[3] == 1 && (l.c == 1 || l.steps[1] == plane) {
@@ -196,9 +197,9 @@ func unscaled(scaled *spool.Buffer) *spool.Buffer {
 
 func (s *toBytes) unclear() error {
 	if s.array.Kind == 'f' {
-		return errors.New("has floats that are neither all from 0 to 1 nor all whole numbers from 0 to 255: scale them and save uint8, 0 for black and 255 for white")
+		return problem.ArrayRange.New("has floats that are neither all from 0 to 1 nor all whole numbers from 0 to 255: scale them and save uint8, 0 for black and 255 for white")
 	}
-	return errors.New("has numbers outside 0 to 255: scale them and save uint8, 0 for black and 255 for white")
+	return problem.ArrayRange.New("has numbers outside 0 to 255: scale them and save uint8, 0 for black and 255 for white")
 }
 
 // check refuses images of zeros and ones alone whose white may be 1 or 255. Beside
@@ -215,7 +216,7 @@ func (s *toBytes) check(l *labelled) error {
 		unclear = s.brightest == 1
 	}
 	if unclear {
-		return errors.New("has images of nothing but 0 and 1, and 1 may be white or nearly black: save uint8, 0 for black and 255 for white")
+		return problem.ArrayRange.New("has images of nothing but 0 and 1, and 1 may be white or nearly black: save uint8, 0 for black and 255 for white")
 	}
 	return nil
 }
@@ -229,9 +230,9 @@ func (a *npy) classes() (labels []uint16, names []string, err error) {
 	}
 	switch {
 	case len(a.Shape) > 2 && min(a.Shape[1], a.Shape[2]) > 1:
-		return nil, nil, fmt.Errorf("has the shape %v, as masks or boxes have, which are not read; labels are one whole number or word for each image", a.Shape)
+		return nil, nil, problem.ArrayShape.Errorf("has the shape %v, as masks or boxes have, which are not read; labels are one whole number or word for each image", a.Shape)
 	case len(a.Shape) > 2 || columns < 1 || columns > maxClasses:
-		return nil, nil, fmt.Errorf("has the shape %v; labels are one whole number or word for each image", a.Shape)
+		return nil, nil, problem.ArrayShape.Errorf("has the shape %v; labels are one whole number or word for each image", a.Shape)
 	case a.Fortran && columns > 1:
 		return nil, nil, errors.New("has labels in Fortran order; save numpy.ascontiguousarray of it")
 	case a.Kind == 'U' || a.Kind == 'S':
@@ -268,7 +269,7 @@ func (a *npy) classes() (labels []uint16, names []string, err error) {
 }
 
 func severalLabels(shape []int) error {
-	return fmt.Errorf("has the shape %v with none or several labels for an image; each image has one class: save one whole number or word for each, or pass multi-hot arrays to fit in Python", shape)
+	return problem.ArrayShape.Errorf("has the shape %v with none or several labels for an image; each image has one class: save one whole number or word for each, or pass multi-hot arrays to fit in Python", shape)
 }
 
 // words reads labels in words and numbers them in the order of the names.
@@ -349,7 +350,7 @@ func (l *labelled) bind(declared []string) ([]string, error) {
 	for i, name := range l.names {
 		at, ok := place[norm.NFC.String(name)]
 		if !ok {
-			return nil, fmt.Errorf("the label %q is no class of data.class_names: declare it there", name)
+			return nil, problem.OtherClass.Errorf("the label %q is no class of data.class_names: declare it there", name)
 		}
 		number[i] = uint16(at)
 	}

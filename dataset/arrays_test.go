@@ -13,6 +13,7 @@ import (
 
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/spool"
 	"github.com/dploda/dploda/internal/data/testfiles"
 )
@@ -207,7 +208,7 @@ func TestSurvey(t *testing.T) {
 	}{
 		{map[string][]byte{"b/1.png": greyPNG(t, 4, 3, 1), "a/1.png": rgbPNGOf(t), "a/2.png": {'x'}, "c/": nil},
 			Found{Kind: KindFolder, Layout: layout.Layout{Split: layout.Split{Train: "."}}, Classes: []string{"a", "b", "c"}, Counts: []int{1, 1, 0}, Images: 2, Sizes: []Size{{4, 3, 1}, {5, 6, 1}}, Channels: map[int]int{1: 1, 3: 1},
-				Unreadable: []Unreadable{{"a/2.png", "is no image that is read (PNG, JPEG, JPEG 2000, JPEG-LS, TIFF, BMP, WebP, GIF, PBM, PGM, PPM, DICOM, NIfTI or Analyze)"}}},
+				Unreadable: []Unreadable{{"a/2.png", "is no image that is read (PNG, JPEG, JPEG 2000, JPEG-LS, TIFF, BMP, WebP, GIF, PBM, PGM, PPM, DICOM, NIfTI or Analyze)", problem.Damaged}}},
 			[]string{"1 file cannot be used", `the class "c" (label 2) has no image`, "2 different sizes", "some images are grey"}},
 		{map[string][]byte{"train-images-idx3-ubyte": twoImages, "train-labels-idx1-ubyte": idxFile(0x08, []uint32{2}, 2, 0), "t10k-images-idx3-ubyte": twoImages, "t10k-labels-idx1-ubyte": twoLabels},
 			Found{Kind: KindIdx, Classes: []string{"0", "1", "2"}, Counts: []int{1, 0, 1}, Images: 2, Sizes: []Size{{1, 3, 2}}, Channels: map[int]int{1: 2}, TestImages: 2},
@@ -231,7 +232,7 @@ func TestSurvey(t *testing.T) {
 		if diff := cmp.Diff(&c.want, found); diff != "" {
 			t.Errorf("%s: %s", c.want.Kind, diff)
 		}
-		problems := found.Problems()
+		problems := found.Problems().Texts()
 		if len(problems) != len(c.problem) {
 			t.Errorf("%s: %q, want %q", c.want.Kind, problems, c.problem)
 			continue

@@ -6,6 +6,7 @@ import (
 
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/survey"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
@@ -76,7 +77,7 @@ func (f *Found) countAttributes(row attributes.Row) {
 
 // RareLabels are questions on all that the survey has put into Attributes because of a few units, which
 // are those of ByUnit. unit is the word for one.
-func (f *Found) RareLabels(units [][]Traits, few int, unit string) (questions []string) {
+func (f *Found) RareLabels(units [][]Traits, few int, unit string) (questions problem.Notes) {
 	unitOf := map[string]int{}
 	for u, images := range units {
 		for _, t := range images {
@@ -95,15 +96,15 @@ func (f *Found) RareLabels(units [][]Traits, few int, unit string) (questions []
 		}) {
 			continue
 		}
-		key := [2]string{g.Column, g.Remedy}
+		key := [2]string{g.Column, g.Remedy.Error()}
 		if rare[key] == nil {
 			firsts = append(firsts, g)
 		}
 		rare[key] = append(rare[key], fmt.Sprintf("%s (%s)", g.What, terminal.Count(len(seen), unit)))
 	}
 	for _, g := range firsts {
-		questions = append(questions, fmt.Sprintf("the config would publish that the column %q has %s, which is rare and may tell of one person: %s",
-			g.Column, layout.Joined(rare[[2]string{g.Column, g.Remedy}]), g.Remedy))
+		questions = append(questions, fmt.Errorf("the config would publish that the column %q has %s, which is rare and may tell of one person: %w",
+			g.Column, layout.Joined(rare[[2]string{g.Column, g.Remedy.Error()}]), g.Remedy))
 	}
 	return questions
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
@@ -49,7 +50,7 @@ func skipKinds(l *layout.Listing, files []taggedFile, kinds []string) (kept []ta
 
 // proposeSkipped keeps acquired images, and the kind that is the best that most patients have. It names all
 // other kinds, found or not, since a config is public. others counts the files of other formats.
-func proposeSkipped(files []taggedFile, others int) (kinds []string, question string) {
+func proposeSkipped(files []taggedFile, others int) (kinds []string, question error) {
 	best := map[string]int{}
 	for _, f := range files {
 		patient, rank := cmp.Or(f.Patient, f.Study, f.file), slices.Index(codec.Kinds, f.Kind)
@@ -63,11 +64,11 @@ func proposeSkipped(files []taggedFile, others int) (kinds []string, question st
 	}
 	main, few := slices.Index(votes, slices.Max(votes)), min((len(best)+others)/10, 5)
 	if len(best)+few <= others || len(best) == 0 {
-		return nil, ""
+		return nil, nil
 	}
 	kinds = slices.DeleteFunc(slices.Clone(codec.Kinds[1:]), func(kind string) bool { return kind == codec.Kinds[main] })
 	if 10*votes[main] < 9*len(best) || len(best) < others+few {
-		question = fmt.Sprintf("patients differ in the kinds of their files, of which those in DICOM are %s: say with --skip-dicom (data.skip_dicom) which kinds are not trained on, such as --skip-dicom %s, or none",
+		question = problem.MixedDICOM.Errorf("patients differ in the kinds of their files, of which those in DICOM are %s: say with --skip-dicom (data.skip_dicom) which kinds are not trained on, such as --skip-dicom %s, or none",
 			countKinds(files, codec.Kinds), strings.Join(kinds, ","))
 	}
 	return kinds, question
@@ -88,12 +89,12 @@ func countKinds(files []taggedFile, kinds []string) string {
 	return layout.Joined(parts)
 }
 
-func aboutSkipped(files []taggedFile, kinds []string) []string {
+func aboutSkipped(files []taggedFile, kinds []string) problem.Notes {
 	if found := countKinds(files, kinds); found != "" {
 		if strings.Contains(found, "segmentation (") {
 			found += "; the synthetic images will come without masks"
 		}
-		return []string{"not trained on, for their DICOM tags (data.skip_dicom): " + found}
+		return problem.Notes{problem.SkippedDICOM.New("not trained on, for their DICOM tags (data.skip_dicom): " + found)}
 	}
 	return nil
 }
@@ -102,8 +103,8 @@ func aboutSkipped(files []taggedFile, kinds []string) []string {
 func (f *Found) selectDICOM(l *layout.Listing) []series {
 	files := dicomFiles(l)
 	if len(f.SkipDICOM) == 0 {
-		var question string
-		if f.SkipDICOM, question = proposeSkipped(files, len(l.Images)-len(files)); question != "" {
+		var question error
+		if f.SkipDICOM, question = proposeSkipped(files, len(l.Images)-len(files)); question != nil {
 			f.Questions = append(f.Questions, question)
 		}
 	}

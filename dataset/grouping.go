@@ -223,7 +223,7 @@ func byFolder(r roster, level int) (*Units, error) {
 			Settings: problem.Keys("data.units"),
 		}
 	case n > 0:
-		u.remarks = append(u.remarks, fmt.Sprintf("data.unit_folder finds %s called as one that lies elsewhere, and makes them one unit: if they are of several people, because numbers begin anew in each class, give each person another name",
+		u.remarks = append(u.remarks, problem.Strangers.Errorf("data.unit_folder finds %s called as one that lies elsewhere, and makes them one unit: if they are of several people, because numbers begin anew in each class, give each person another name",
 			terminal.Count(n, "folder")))
 	}
 	return u, nil
@@ -244,7 +244,7 @@ func byPattern(r roster, pattern string) (*Units, error) {
 		case badUnitName(name) == "":
 			c.add(i, i, name)
 		case !r.unsure:
-			return nil, fmt.Errorf("some images have names that do not match data.unit_pattern %q, and so no unit: rename them, name them in data.ignore, or change the pattern, which must cover the extension too", pattern)
+			return nil, problem.UnitPattern.Errorf("some images have names that do not match data.unit_pattern %q, and so no unit: rename them, name them in data.ignore, or change the pattern, which must cover the extension too", pattern)
 		}
 	}
 	u := c.units()

@@ -15,7 +15,7 @@ func TestSurveyMentionsTheTable(t *testing.T) {
 	found, err := Survey(tree(t, map[string][]byte{
 		"bern/1.png": image, "bern/2.png": image, "lyon/3.png": image, "lyon/4.png": image, "l.csv": []byte("image,label\n1,x\n2,y\n3,x\n4,y\n"),
 	}))
-	if err != nil || !strings.Contains(strings.Join(found.Problems(), "\n"), "--table l.csv --image image --label label") {
+	if err != nil || !strings.Contains(strings.Join(found.Problems().Texts(), "\n"), "--table l.csv --image image --label label") {
 		t.Errorf("%+v, %v", found, err)
 	}
 }

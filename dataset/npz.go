@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"github.com/dploda/dploda/internal/data/archive"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
@@ -232,7 +233,7 @@ func readArrayPair(p arrayFolder, pair arrayPair) (*labelled, error) {
 		return nil, err
 	}
 	if images != len(l.labels) {
-		return nil, fmt.Errorf("%s: its arrays %s and %s do not belong together: they have different lengths", p.Where, pair.images, pair.labels)
+		return nil, problem.ArrayLengths.Errorf("%s: its arrays %s and %s do not belong together: they have different lengths", p.Where, pair.images, pair.labels)
 	}
 	return l, nil
 }

@@ -163,7 +163,7 @@ func TestNumpyFiles(t *testing.T) {
 func TestSurveyAsksAboutPeopleInLabels(t *testing.T) {
 	dir := tree(t, map[string][]byte{"X.npy": npyBytes(2, 2, 3), "y.npy": npyFile(npyDictOf("|S9", "2,"), []byte("patient_1patient_2")...)})
 	found, err := Survey(dir)
-	if err != nil || len(found.Questions) != 1 || !strings.HasPrefix(found.Questions[0], `the labels are called like persons, such as "patient_1"`) {
+	if err != nil || len(found.Questions) != 1 || !strings.HasPrefix(found.Questions[0].Error(), `the labels are called like persons, such as "patient_1"`) {
 		t.Errorf("%+v, %v", found, err)
 	}
 	found, err = SurveyAs(dir, Known{Classes: []string{"patient_2", "patient_1"}})

@@ -51,7 +51,7 @@ func TestFurtherVolumesAreToldOf(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, told := range [][]string{o.Remarks(EachImage(o.Len())), found.Problems()} {
+	for _, told := range [][]string{o.Remarks(EachImage(o.Len())), found.Problems().Texts()} {
 		if !strings.Contains(fmt.Sprint(told), "only the first is read") {
 			t.Error(told)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/table"
 )
 
@@ -131,13 +132,13 @@ func (u *Units) checkSeries(all []series, sliced bool, unitOf func(file string) 
 		found := fmt.Sprintf("the DICOM files %s and %s are of one series", first[key], f.file)
 		switch {
 		case u.declared && !sliced:
-			u.remarks = append(u.remarks, found+", and of two units: if they are of one person, that person is protected less than ε says; "+proposeTag(files))
+			u.remarks = append(u.remarks, problem.SplitSeries.New(found+", and of two units: if they are of one person, that person is protected less than ε says; "+proposeTag(files)))
 		case u.declared:
-			u.conflict = cmp.Or(u.conflict, fmt.Errorf("%s, which data.slices reads as one volume, and of two units: give them one unit, or leave out data.slices to read every file", found))
+			u.conflict = cmp.Or(u.conflict, problem.SplitSeries.Errorf("%s, which data.slices reads as one volume, and of two units: give them one unit, or leave out data.slices to read every file", found))
 		case sliced:
-			u.conflict = cmp.Or(u.conflict, fmt.Errorf("%s, and have two PatientIDs: say which is the person with data.unit_tag (--unit-tag PatientID or --unit-tag SeriesInstanceUID of 'dploda init')", found))
+			u.conflict = cmp.Or(u.conflict, problem.SplitSeries.Errorf("%s, and have two PatientIDs: say which is the person with data.unit_tag (--unit-tag PatientID or --unit-tag SeriesInstanceUID of 'dploda init')", found))
 		default:
-			u.conflict = cmp.Or(u.conflict, fmt.Errorf("%s, and each slice would be protected on its own: %s, and data.slices.count (--slices N) reads N files of each series as one volume. "+
+			u.conflict = cmp.Or(u.conflict, problem.SplitSeries.Errorf("%s, and each slice would be protected on its own: %s, and data.slices.count (--slices N) reads N files of each series as one volume. "+
 				"Give one or both, and count units in data.nominal_size. If the files are unrelated, say data.unit_tag: SOPInstanceUID (--unit-tag SOPInstanceUID of 'dploda init')", found, proposeTag(files)))
 		}
 		return

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
@@ -123,9 +124,9 @@ func (s *Shades) add(name string, one tone) {
 
 // aboutDepth is what a config must say of images that no setting of a folder can know. The
 // windows are the usual ones: one taken from the images would tell of them.
-func (s *Shades) aboutDepth() (all []string) {
+func (s *Shades) aboutDepth() (all problem.Notes) {
 	if s.Deep > 0 {
-		all = append(all, fmt.Sprintf("%s with more than 8 bits a channel: say with data.transform.window which values are black and white: 0..4095 where the device gives 12 bits, 0..65535 for 16; "+
+		all = append(all, problem.Deep.Errorf("%s with more than 8 bits a channel: say with data.transform.window which values are black and white: 0..4095 where the device gives 12 bits, 0..65535 for 16; "+
 			"of CT, in Hounsfield units, -1350..150 for lungs, -160..240 for soft parts, -450..1050 for bones; or each image's own: 0.5%%..99.5%% (percentiles of its values), minmax (its smallest and largest) or dicom (what the file names)",
 			terminal.Count(s.Deep, "image")))
 	}
@@ -133,23 +134,23 @@ func (s *Shades) aboutDepth() (all []string) {
 		all = append(all, aboutPartial(s.FirstPartial))
 	}
 	if s.Transparent > 0 {
-		all = append(all, fmt.Sprintf("%s with transparent pixels: say with data.transform.background: white or black what is behind them", terminal.Count(s.Transparent, "image")))
+		all = append(all, problem.Transparent.Errorf("%s with transparent pixels: say with data.transform.background: white or black what is behind them", terminal.Count(s.Transparent, "image")))
 	}
 	return all
 }
 
-func aboutPartial(first string) string {
-	return fmt.Sprintf("some NIfTI files, such as %s, hold several volumes (times, sequences or channels), and only the first is read: to train on another, save it as a file of its own", first)
+func aboutPartial(first string) error {
+	return problem.FirstVolume.Errorf("some NIfTI files, such as %s, hold several volumes (times, sequences or channels), and only the first is read: to train on another, save it as a file of its own", first)
 }
 
-func aboutUnrotated(n int, first string) string {
-	return fmt.Sprintf("%s as a camera held on its side took them, or mirrored, such as %s: data.transform.upright: true turns them as their files say, and as other programs show them", terminal.Count(n, "image"), first)
+func aboutUnrotated(n int, first string) error {
+	return problem.Lying.Errorf("%s as a camera held on its side took them, or mirrored, such as %s: data.transform.upright: true turns them as their files say, and as other programs show them", terminal.Count(n, "image"), first)
 }
 
 // aboutFlat is what there is to say of images in which nothing can be seen.
-func (s *Shades) aboutFlat() (all []string) {
+func (s *Shades) aboutFlat() (all problem.Notes) {
 	if s.Flat > 0 {
-		all = append(all, fmt.Sprintf("%s of hardly more than one shade, such as %s: if that is no blank image, its values were cut when it was converted from 16 bits, or data.transform.window is not that of these images",
+		all = append(all, problem.Flat.Errorf("%s of hardly more than one shade, such as %s: if that is no blank image, its values were cut when it was converted from 16 bits, or data.transform.window is not that of these images",
 			terminal.Count(s.Flat, "image"), s.FirstFlat))
 	}
 	return all

@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/spool"
 	"github.com/dploda/dploda/internal/data/survey"
 	"github.com/dploda/dploda/internal/display/terminal"
@@ -287,7 +288,7 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 			return nil, fmt.Errorf("%s in %s %w; data.unusable does not cover this", f.Path, s.Folder, p.err)
 		}
 		if p.err != nil {
-			o.LeftOut = append(o.LeftOut, Unreadable{f.Path, p.err.Error()})
+			o.LeftOut = append(o.LeftOut, unreadable(f.Path, p.err, problem.Damaged))
 			continue
 		}
 		if err := b.take(f.Path, p, f.Class); err != nil {
@@ -310,20 +311,20 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 	}
 	k.store(&b)
 	if partial != "" {
-		o.doubts = append(o.doubts, aboutPartial(partial))
+		o.doubts = append(o.doubts, aboutPartial(partial).Error())
 	}
 	if len(unrotated) > 0 {
-		o.doubts = append(o.doubts, aboutUnrotated(len(unrotated), unrotated[0]))
+		o.doubts = append(o.doubts, aboutUnrotated(len(unrotated), unrotated[0]).Error())
 	}
 	o.tags, o.tagsKey = k.tags(), s.Kept.Key
 	if n := len(o.LeftOut); n > 0 && !s.LeaveOut {
 		return nil, refuse(s.Folder, o.LeftOut)
 	}
 	if i := slices.IndexFunc(o.LeftOut, func(f Unreadable) bool { return f.Reason == layout.Contested }); i >= 0 {
-		return nil, fmt.Errorf("%s in %s %s; such files cannot be left out", o.LeftOut[i].File, s.Folder, layout.Contested)
+		return nil, problem.RowOfSeveral.Errorf("%s in %s %s; such files cannot be left out", o.LeftOut[i].File, s.Folder, layout.Contested)
 	}
 	if len(o.Names) == 0 {
-		return nil, fmt.Errorf("%s has no image that can be used: put image files into DIR/CLASS", s.Folder)
+		return nil, problem.Damaged.Errorf("%s has no image that can be used: put image files into DIR/CLASS", s.Folder)
 	}
 	o.again = func() (*originals, error) {
 		l, err := list()
@@ -351,7 +352,7 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 // selectDICOM takes the files out of a listing that are skipped, or none of the declared slices.
 func (s Source) selectDICOM(o *Opened, l *layout.Listing) {
 	files := dicomFiles(l)
-	o.doubts = append(o.doubts, aboutSkipped(files, s.Layout.SkipDICOM)...)
+	o.doubts = append(o.doubts, aboutSkipped(files, s.Layout.SkipDICOM).Texts()...)
 	o.dicom, o.skipped = skipKinds(l, files, s.Layout.SkipDICOM)
 	o.series = seriesOf(o.dicom)
 	o.passedOver = pickSlices(l, o.series, s.Layout.Slices)
@@ -394,7 +395,7 @@ func refuse(folder string, files []Unreadable) error {
 	if strings.Contains(files[0].Reason, ": ") { // it names its own
 		remedy = ";"
 	}
-	return fmt.Errorf("%s in %s %s%s%s or leave such files out with data.unusable: leave_out; 'dploda inspect data %s' lists them",
+	return files[0].Kind.Errorf("%s in %s %s%s%s or leave such files out with data.unusable: leave_out; 'dploda inspect data %s' lists them",
 		files[0].File, folder, files[0].Reason, more, remedy, terminal.Quote(folder))
 }
 
@@ -442,11 +443,11 @@ func (o *Opened) Remarks(units *Units) []string {
 	for _, f := range o.LeftOut {
 		all = append(all, fmt.Sprintf("left out: %s %s", f.File, f.Reason))
 	}
-	all = append(all, units.remarks...)
+	all = append(all, units.remarks.Texts()...)
 	all = append(append(all, o.doubts...), o.aboutFolder()...)
 	found := o.survey(units)
-	all = append(all, found.aboutEmpty()...)
-	for _, remark := range append(found.aboutFlat(), found.aboutEqual()...) {
+	all = append(all, found.aboutEmpty().Texts()...)
+	for _, remark := range append(found.aboutFlat(), found.aboutEqual()...).Texts() {
 		if o.transform != (Transform{}) { // the files may differ
 			remark = "after data.transform, " + remark
 		}

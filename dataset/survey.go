@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -61,8 +62,8 @@ type Found struct {
 	Shades
 	// Layout is how an image folder is read, and Questions what its owner must say before it is.
 	layout.Layout
-	Questions []string `json:"questions,omitempty"`
-	Remarks   []string `json:"remarks,omitempty"` // on names and tables
+	Questions problem.Notes `json:"questions,omitempty"`
+	Remarks   problem.Notes `json:"remarks,omitempty"` // on names and tables
 	// AttributeCounts are the images with each value of each of the Attributes.
 	AttributeCounts [][]int `json:"attribute_counts,omitempty"`
 	// Annotations are the masks or boxes that are read; nil: none.
@@ -82,9 +83,17 @@ type Size struct {
 
 // Unreadable is a file that cannot be used.
 type Unreadable struct {
-	File   string `json:"file"`   // its path within the folder, with slashes
-	Reason string `json:"reason"` // "is truncated"
+	File   string       `json:"file"`   // its path within the folder, with slashes
+	Reason string       `json:"reason"` // "is truncated"
+	Kind   problem.Kind `json:"-"`
 }
+
+func unreadable(file string, err error, usual problem.Kind) Unreadable {
+	return Unreadable{file, err.Error(), problem.KindsOf(usual.Default(err))[0]}
+}
+
+// Err returns the file's name and the reason as an error.
+func (u Unreadable) Err() error { return u.Kind.New(u.File + " " + u.Reason) }
 
 // Conflict is a pair of equal images under different labels.
 type Conflict struct {
@@ -208,10 +217,10 @@ func surveyAnyKind(dir string, known Known) (*Found, error) {
 	if len(known.Labels.Columns) > 0 {
 		known.Table.Label = known.Labels.Columns[0]
 	} else if known.Labels.Declared != nil || known.Labels.Skipped != nil {
-		return nil, errors.New("name the columns of the labels with --label, since something is declared of them")
+		return nil, problem.NoLabel.New("name the columns of the labels with --label, since something is declared of them")
 	}
 	if known.Annotations.None && known.Annotations.Asked() {
-		return nil, errors.New("--annotations none reads no masks or boxes, so the other flags for them cannot apply: leave out one or the other")
+		return nil, problem.NoEffect("annotations").New("--annotations none reads no masks or boxes, so the other flags for them cannot apply: leave out one or the other")
 	}
 	if err := known.Annotations.CheckColumns(); err != nil {
 		return nil, err
@@ -230,8 +239,13 @@ func surveyAnyKind(dir string, known Known) (*Found, error) {
 	if err != nil {
 		return nil, err
 	}
-	if flags := known.forFiles(found.Annotations != nil); flags != nil {
-		found.Questions = append(found.Questions, fmt.Sprintf("the images lie in arrays (kind %s), so that %s cannot apply: give such flags only for image files", kind, layout.Joined(flags)))
+	if options := known.forFiles(found.Annotations != nil); options != nil {
+		var flags []string
+		for _, option := range options {
+			flags = append(flags, cmp.Or(map[string]string{"annotations": "the flags for masks and boxes"}[option], "--"+option))
+		}
+		slices.Sort(flags)
+		found.Questions = append(found.Questions, problem.NoEffect(options...).Errorf("the images lie in arrays (kind %s), so that %s cannot apply: give such flags only for image files", kind, layout.Joined(flags)))
 	}
 	if known.FindPeople {
 		found.People = Source{Kind: kind, Folder: dir}.unusedUnitArrays()
@@ -239,19 +253,19 @@ func surveyAnyKind(dir string, known Known) (*Found, error) {
 	return found, nil
 }
 
-// forFiles are the flags for what is known, of those that only image files take.
-func (k Known) forFiles(annotated bool) (flags []string) {
-	for flag, given := range map[string]bool{
-		"--test": k.Split.Test != nil, "--test-table": k.Split.TestTables != nil, "--ignore": k.Ignore != nil, "--skip-dicom": k.SkipDICOM != nil,
-		"the flags for masks and boxes": k.Annotations.Asked() && (!annotated || k.Annotations.Places != nil || k.Annotations.Columns != nil),
-		"--slices":                      k.Slices.Count != 0, "--slice-middle": k.Slices.Middle != 0, "--slice-plane": k.Slices.Plane != "",
+// forFiles returns the options that are given, of those that only image files take.
+func (k Known) forFiles(annotated bool) (options []string) {
+	for option, given := range map[string]bool{
+		"test": k.Split.Test != nil, "test-table": k.Split.TestTables != nil, "ignore": k.Ignore != nil, "skip-dicom": k.SkipDICOM != nil,
+		"annotations": k.Annotations.Asked() && (!annotated || k.Annotations.Places != nil || k.Annotations.Columns != nil),
+		"slices":      k.Slices.Count != 0, "slice-middle": k.Slices.Middle != 0, "slice-plane": k.Slices.Plane != "",
 	} {
 		if given {
-			flags = append(flags, flag)
+			options = append(options, option)
 		}
 	}
-	slices.Sort(flags)
-	return flags
+	slices.Sort(options)
+	return options
 }
 
 // recognise is the kind of a data folder, by the names of what is in it, and the folder
@@ -312,18 +326,18 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 		return surveyFolder(dir+string(os.PathSeparator)+p.Within, known)
 	}
 	if (len(known.Labels.Columns) > 1 || known.Labels.Declared != nil) && p.Layout.Table.File == "" {
-		return nil, fmt.Errorf("the labels need a table in %s that names the images: say with --table which", dir)
+		return nil, problem.NoTable.Errorf("the labels need a table in %s that names the images: say with --table which", dir)
 	}
 	if known.Slices.Count == 0 && known.Slices != (codec.Slices{}) {
-		p.Questions = append(p.Questions, "--slice-middle and --slice-plane choose among the slices of volumes: say with --slices how many are read")
+		p.Questions = append(p.Questions, problem.Volumes.New("--slice-middle and --slice-plane choose among the slices of volumes: say with --slices how many are read"))
 	}
 	classes := known.Classes
 	if classes == nil {
-		if classes = p.Classes; p.OfClasses != "" {
+		if classes = p.Classes; p.OfClasses != nil {
 			p.Questions = append(p.Questions, p.OfClasses)
 		}
 	} else if p.Layout.Table.File != "" && p.Layout.Table.Label == "" {
-		p.Questions = slices.DeleteFunc(p.Questions, func(q string) bool { return strings.Contains(q, "--class") })
+		p.Questions = slices.DeleteFunc(p.Questions, problem.NotOneHot.In)
 	}
 	l, err := layout.List(p.Layout, dir, layout.Train, classes)
 	if err != nil {
@@ -348,7 +362,7 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 	annotated := p.Annotations != nil
 	for f, p := range known.summaries(l) {
 		if p.err != nil {
-			s.found.Unreadable = append(s.found.Unreadable, Unreadable{f.Path, p.err.Error()})
+			s.found.Unreadable = append(s.found.Unreadable, unreadable(f.Path, p.err, problem.Damaged))
 			continue
 		}
 		s.add(f.Path, f.Class, p.summary)
@@ -365,7 +379,7 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 	test, err := layout.List(p.Layout, dir, layout.Test, classes)
 	if errors.Is(err, layout.ErrNoHeldOut) {
 		if known.Split.Test != nil || known.Split.TestTables != nil {
-			s.found.Remarks = append(s.found.Remarks, "--test or --test-table names no image that has a label, so there are no test images")
+			s.found.Remarks = append(s.found.Remarks, problem.NoEffect("test", "test_table").New("--test or --test-table names no image that has a label, so there are no test images"))
 		}
 		return s.done(), nil
 	}
@@ -402,13 +416,13 @@ func surveyArrays(kind, dir string, known Known) (*Found, error) {
 	if names == nil {
 		names = numbers(most + 1)
 	} else if most >= len(names) {
-		return nil, fmt.Errorf("%s has labels beyond the %d names of its classes", dir, len(names))
+		return nil, problem.OtherClass.Errorf("%s has labels beyond the %d names of its classes", dir, len(names))
 	}
 	s := newSurveyor(kind, dir)
 	s.each = known.Each
 	s.found.Classes, s.found.Counts = names, make([]int, len(names))
 	if s.found.Words = words; words && classes == nil && survey.ArePeople(names, survey.FewOfAPerson*len(names)) {
-		s.found.Questions = append(s.found.Questions, fmt.Sprintf("the labels are called like persons, such as %q: the names of classes are published, and those of persons must not be. Label the images by what they show, or name each class that may be known with --class NAME", names[0]))
+		s.found.Questions = append(s.found.Questions, problem.NamedPeople.Errorf("the labels are called like persons, such as %q: the names of classes are published, and those of persons must not be. Label the images by what they show, or name each class that may be known with --class NAME", names[0]))
 	}
 	for i, label := range l.labels {
 		s.add(fmt.Sprintf("image %d", i), int(label), summarize(l.picture(i)))
@@ -437,19 +451,17 @@ func numbers(n int) []string {
 
 // Problems are what a run would refuse, or what is likely a mistake: one
 // sentence each, with the remedy.
-func (f *Found) Problems() []string {
-	var all []string
-	say := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
-	all = slices.Concat(f.Questions, f.Remarks, f.Annotations.problems())
+func (f *Found) Problems() problem.Notes {
+	all := slices.Concat(f.Questions, f.Remarks, f.Annotations.problems())
 	if n := len(f.Unreadable); n > 0 {
-		say("%s cannot be used: repair or remove, or leave such files out with data.unusable: leave_out", terminal.Count(n, "file"))
+		all = append(all, problem.Aside.Errorf("%s cannot be used: repair or remove, or leave such files out with data.unusable: leave_out", terminal.Count(n, "file")))
 	}
 	all = append(all, f.aboutEmpty()...)
 	if n := len(f.Sizes); n > 1 {
-		say("the images have %d different sizes: bring them to one with data.transform: resize, crop or pad", n)
+		all = append(all, problem.MixedSizes.Errorf("the images have %d different sizes: bring them to one with data.transform: resize, crop or pad", n))
 	}
 	if len(f.Channels) > 1 {
-		say("some images are grey and some RGB: say what they shall be with data.transform.channels: grey or rgb")
+		all = append(all, problem.MixedColours.New("some images are grey and some RGB: say what they shall be with data.transform.channels: grey or rgb"))
 	}
 	if f.Lying > 0 {
 		all = append(all, aboutUnrotated(f.Lying, f.FirstLying))
@@ -459,23 +471,23 @@ func (f *Found) Problems() []string {
 }
 
 // aboutEmpty is what there is to say of classes without images.
-func (f *Found) aboutEmpty() (all []string) {
+func (f *Found) aboutEmpty() (all problem.Notes) {
 	for class, n := range f.Counts {
 		if n == 0 {
-			all = append(all, fmt.Sprintf("the class %q (label %d) has no image, so its synthetic ones will mean nothing: correct the labels or data.class_names", f.Classes[class], class))
+			all = append(all, problem.EmptyClass.Errorf("the class %q (label %d) has no image, so its synthetic ones will mean nothing: correct the labels or data.class_names", f.Classes[class], class))
 		}
 	}
 	return all
 }
 
 // aboutEqual is what there is to say of equal images.
-func (f *Found) aboutEqual() (all []string) {
+func (f *Found) aboutEqual() (all problem.Notes) {
 	if n := len(f.Conflicts); n > 0 {
-		all = append(all, fmt.Sprintf("%s of images, equal pixel for pixel, under different labels, such as %s and %s: look whether one is in the wrong class",
+		all = append(all, problem.Mislabelled.Errorf("%s of images, equal pixel for pixel, under different labels, such as %s and %s: look whether one is in the wrong class",
 			terminal.Count(n, "pair"), f.Conflicts[0].First, f.Conflicts[0].Second))
 	}
 	if f.Repeated > 0 {
-		all = append(all, fmt.Sprintf("%s equal, pixel for pixel, to an earlier one of the same class, such as %s and %s: the privacy promise is for each copy on its own; remove the copies, or make copies one unit with data.units",
+		all = append(all, problem.Copies.Errorf("%s equal, pixel for pixel, to an earlier one of the same class, such as %s and %s: the privacy promise is for each copy on its own; remove the copies, or make copies one unit with data.units",
 			terminal.Count(f.Repeated, "image"), f.Copy.First, f.Copy.Second))
 	}
 	return all

@@ -16,6 +16,7 @@ import (
 
 	"github.com/dploda/dploda/internal/data/archive"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/table"
 )
 
@@ -83,11 +84,11 @@ func (g Grouping) spec(r roster) layout.Table {
 // parse reads the table's rows.
 func (g Grouping) parse(content io.Reader, r roster) (*Units, error) {
 	spec := g.spec(r)
-	wrong := func(line int, problem string) error {
+	wrong := func(line int, fault string) error {
 		if line == 0 {
-			return fmt.Errorf("%s: %s", g.File, problem)
+			return problem.BadUnits.Errorf("%s: %s", g.File, fault)
 		}
-		return fmt.Errorf("%s:%d: %s", g.File, line, problem)
+		return problem.BadUnits.Errorf("%s:%d: %s", g.File, line, fault)
 	}
 	rows, err := table.Read(content, spec.Format(g.File))
 	if err == nil && spec.File != "" && len(r.source.Layout.Join) > 0 {

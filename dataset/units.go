@@ -1,8 +1,6 @@
 package dataset
 
 import (
-	"slices"
-
 	"github.com/dploda/dploda/internal/data/problem"
 )
 
@@ -14,9 +12,9 @@ type Units struct {
 	images []uint32 // unit after unit, each in ascending order
 	starts []uint32 // of each unit in images, and the end of the last
 
-	declared bool         // by a Grouping
-	remarks  []string     // what their owner should look at
-	split    problem.List // signs that one person lies in several
+	declared bool          // by a Grouping
+	remarks  problem.Notes // what their owner should look at
+	split    problem.List  // signs that one person lies in several
 	merged   *problem.Problem
 	conflict error                 // for CheckNeighbours
 	nameOf   func(file int) string // a file's unit, for Grouping.Names alone
@@ -25,7 +23,7 @@ type Units struct {
 // Remarks are what the owner of the images should look at, since names may hide that two
 // units are one person, or that one is several.
 func (u *Units) Remarks() []string {
-	all := slices.Clone(u.remarks)
+	all := u.remarks.Texts()
 	for _, p := range u.split {
 		all = append(all, p.Detail())
 	}
@@ -36,7 +34,7 @@ func (u *Units) Remarks() []string {
 }
 
 // OtherRemarks returns the Remarks that neither Opened.People nor Merged returns.
-func (u *Units) OtherRemarks() []string { return u.remarks }
+func (u *Units) OtherRemarks() problem.Notes { return u.remarks }
 
 // Merged returns the sign that one unit holds the images of strangers; nil if there is none.
 func (u *Units) Merged() *problem.Problem { return u.merged }

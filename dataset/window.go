@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/problem"
 )
 
 // Window says which values of an image with more than 8 bits a channel become black and which
@@ -24,7 +25,7 @@ const (
 	WindowPercentiles = "percentiles"
 )
 
-var errNoWindow = errors.New("has 16 bits a channel: say with data.transform.window which values are black and white, such as 0..4095 for 12 bits, 0..65535 for 16, 0.5%..99.5% for each image's own percentiles, or minmax for each image's own smallest and largest")
+var errNoWindow = problem.Deep.New("has 16 bits a channel: say with data.transform.window which values are black and white, such as 0..4095 for 12 bits, 0..65535 for 16, 0.5%..99.5% for each image's own percentiles, or minmax for each image's own smallest and largest")
 
 // apply makes bytes of an image's samples.
 func (w Window) apply(p codec.Image) (codec.Image, error) {
@@ -157,7 +158,7 @@ func flatten(p codec.Image, background string) (codec.Image, error) {
 	behind := 0
 	switch background {
 	case "":
-		return p, errors.New("has transparent pixels: say with data.transform.background: white or black what is behind them")
+		return p, problem.Transparent.New("has transparent pixels: say with data.transform.background: white or black what is behind them")
 	case White:
 		behind = 255
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/cluster/bases"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/setup/draft"
@@ -42,7 +43,7 @@ func resolveEncoder(cmd *cobra.Command, o *draft.Options) (err error) {
 		_, err = vit.Load(o.Encoder)
 	}
 	if err != nil {
-		return fmt.Errorf("--encoder: %w", err)
+		return terminal.Public(fmt.Errorf("--encoder: %w", err))
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ for stopped runs.`,
 				return renewManifest(cmd, args[0])
 			}
 			if err := f.check(cmd); err != nil {
-				return err
+				return terminal.Public(err)
 			}
 			site := &siteFlags{clusterFlags: environmentsCluster()}
 			if f.State != "" {
@@ -71,6 +71,7 @@ for stopped runs.`,
 			if err := writeNew(f.out, withSchema(f.out, draft.Content), f.force); err != nil {
 				return err
 			}
+			writeKinds("warning", draft.Kinds())
 			next := nextSteps(cmd, draft, ahead.Rows[0], f.out)
 			if warning := site.aboutOtherDomains(cmd, draft.Spec.Privacy.Domain); warning != "" && !f.Public {
 				next += "\n" + warning + "\n"

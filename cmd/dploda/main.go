@@ -59,7 +59,7 @@ func execute(ctx context.Context, args []string) int {
 	if err == nil {
 		return exitOK
 	}
-	writeProblems(err)
+	writeFailure(err)
 	fmt.Fprintln(os.Stderr, "dploda:", nameConfig(called, logs.Redact(inputs.ForOwner(err)+aboutFlags(called, err))))
 	if errors.Is(err, terminal.ErrUsage) {
 		return exitUsage
@@ -91,7 +91,7 @@ Every machine that trains reads all images of its site. Spent ε does not come b
 			}
 		}
 		problem, _, _ := strings.Cut(err.Error(), ": strconv.") // Go's own words help nobody
-		return terminal.Usage(fmt.Errorf("%s (see '%s --help')", problem, cmd.CommandPath()))
+		return terminal.Usage(terminal.Public(fmt.Errorf("%s (see '%s --help')", problem, cmd.CommandPath())))
 	})
 	addCommands(root)
 	setHelp(root)

@@ -79,14 +79,17 @@ func (n *ownerNotes) redact(err error) error {
 	errors.As(err, &problems)
 	where := n.save(private.Detail + flagsOf(n.cmd, problems))
 	text := fmt.Sprintf("%s\nThe details, for the owner of the images, are %s", terminal.Harmless(private.Summary), where)
+	if problems == nil {
+		return summary{text, problem.Redact(err)}
+	}
 	return summary{text, problems.Redacted()}
 }
 
 // summary is a refusal without its private details.
 type summary struct {
-	text     string
-	problems problem.List
+	text  string
+	cause error
 }
 
 func (s summary) Error() string { return s.text }
-func (s summary) Unwrap() error { return s.problems }
+func (s summary) Unwrap() error { return s.cause }

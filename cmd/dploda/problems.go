@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -14,7 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
-// problemsVariable, set to json, also writes each problem of a refusal to standard error as a line of JSON,
+// problemsVariable, set to json, also writes problems, warnings and how a command ended to standard error as lines of JSON,
 // without private names or counts.
 const problemsVariable = "DPLODA_PROBLEMS"
 
@@ -79,25 +80,40 @@ func flagsOf(cmd *cobra.Command, problems problem.List) string {
 	return head + terminal.Harmless(strings.Join(flags, ", "))
 }
 
+// writeEvent writes a line of JSON for a program that has asked for problems.
+func writeEvent(event any) {
+	if os.Getenv(problemsVariable) == "json" {
+		(&jsonLines{out: os.Stderr}).write(event)
+	}
+}
+
 type problemEvent struct {
 	Event   string   `json:"event"`
 	Check   string   `json:"check"`
 	Summary string   `json:"summary"`
 	Flags   []string `json:"flags"`
+	Label   string   `json:"label,omitempty"`
 }
 
-// writeProblems writes the problems of an error for a program that has asked for them.
-func writeProblems(err error) {
-	var problems problem.List
-	if os.Getenv(problemsVariable) != "json" || !errors.As(err, &problems) {
-		return
-	}
-	lines := &jsonLines{out: os.Stderr}
-	for _, p := range problems.Redacted() {
+// writeKinds writes an event of some name for each kind.
+func writeKinds(event string, kinds []problem.Kind) {
+	for _, k := range kinds {
 		flags := []string{}
-		for _, s := range p.Settings {
-			flags = append(flags, flagFor(s.Key))
+		for key := range strings.FieldsSeq(k.Settings) {
+			flags = append(flags, flagFor(key))
 		}
-		lines.write(problemEvent{"problem", p.Check, p.Summary(), flags})
+		writeEvent(problemEvent{event, k.Check, k.Summary, flags, k.Label})
 	}
+}
+
+// writeFailure writes the problems of an error, and announces its text.
+func writeFailure(err error) {
+	writeKinds("problem", problem.KindsOf(err))
+	writeEvent(map[string]any{"event": "failed", "public": terminal.IsPublic(err)})
+}
+
+// sayStopped says that a signal has ended the command early, and what follows from that.
+func sayStopped(cmd *cobra.Command, next string) {
+	writeEvent(map[string]any{"event": "stopped"})
+	fmt.Fprintln(cmd.ErrOrStderr(), "stopped; "+next)
 }

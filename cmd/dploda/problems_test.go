@@ -116,7 +116,15 @@ func TestProblemsNameFlagsThatExist(t *testing.T) {
 			}
 		}
 	}
-	if found < 40 {
+	options := regexp.MustCompile(`", "([a-z_]+)`) // after the summary
+	for line := range strings.Lines(string(read(t, "../../internal/data/problem/kinds.go"))) {
+		for _, m := range options.FindAllStringSubmatch(line, -1) {
+			if found++; draft.Flag(flagFor(m[1])) == nil && m[1] != "unusable" && m[1] != "upright" { // which only a config has
+				t.Errorf("init has no --%s for %s", flagFor(m[1]), line)
+			}
+		}
+	}
+	if found < 140 {
 		t.Errorf("%d keys were found: the test sees little", found)
 	}
 }

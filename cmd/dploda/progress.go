@@ -188,7 +188,7 @@ func (o output) observed(cmd *cobra.Command, stopped string, work func(watch.Obs
 	err = work(observer)
 	end()
 	if errors.Is(err, context.Canceled) {
-		fmt.Fprintln(cmd.ErrOrStderr(), "stopped; "+stopped)
+		sayStopped(cmd, stopped)
 		return false, nil
 	}
 	return err == nil, err

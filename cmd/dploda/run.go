@@ -112,7 +112,7 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts runner.Run
 		}
 		fmt.Fprintf(cmd.ErrOrStderr(), "%s is complete: read %s%s\n", f.out, filepath.Join(f.out, "share", "report.json"), more)
 	case errors.Is(err, context.Canceled):
-		fmt.Fprintf(cmd.ErrOrStderr(), "stopped; the same command goes on from the last checkpoint in %s\n", f.out)
+		sayStopped(cmd, "the same command goes on from the last checkpoint in "+f.out)
 		if disk.Exists(f.out, "private", rundir.PartsFolder+"-"+rundir.StageSample) {
 			f.note(cmd, "with --finish it ends the sampling, and reports on the images that are there")
 		}

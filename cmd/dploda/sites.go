@@ -108,8 +108,8 @@ func (p *proposing) claimState(run [16]byte) (release func(), _ error) {
 	}
 	lock, err := disk.TryLock(filepath.Join(p.state, fmt.Sprintf("proposal-%x.lock", run)), 0o600)
 	if errors.Is(err, disk.ErrLocked) {
-		err = terminal.Usage(fmt.Errorf("another process proposes this run from the state folder %s: stop it or, if it "+
-			"is another site, give each site its own with --state", p.state))
+		err = terminal.Usage(terminal.Public(fmt.Errorf("another process proposes this run from the state folder %s: stop it or, if it "+
+			"is another site, give each site its own with --state", p.state)))
 	}
 	if err != nil {
 		return nil, err
@@ -139,13 +139,14 @@ func (p *proposing) survey(cmd *cobra.Command, folder string, run [16]byte) (err
 	own.OwnScore = p.ownScore
 	own.Colour = p.draft.Image[0] == 3
 	if p.party, err = lobby.NewParty(own, p.mappings); err != nil {
-		return terminal.Usage(fmt.Errorf("--map: %w", err))
+		return terminal.Usage(terminal.Public(fmt.Errorf("--map: %w", err)))
 	}
 	return nil
 }
 
 // showSurvey tells the owner what was found in the images, and what of it the others will see.
 func (p *proposing) showSurvey(cmd *cobra.Command) error {
+	writeKinds("warning", p.draft.Kinds())
 	found := []byte(withFlags(cmd, p.draft.Owner(), p.draft.Found.People) + "\n")
 	if p.json {
 		return disk.Replace(strings.TrimSuffix(p.ContactSheet, ".png")+".txt", found, 0o600)

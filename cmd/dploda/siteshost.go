@@ -57,20 +57,20 @@ func (f *hostFlags) host(cmd *cobra.Command, folder string) error {
 	}
 	switch {
 	case f.sites < 2 || f.sites > config.MaxSites:
-		return terminal.Usage(fmt.Errorf("--sites must say how many sites take part, from 2 to %d, not %d", config.MaxSites, f.sites))
+		return terminal.Usage(terminal.Public(fmt.Errorf("--sites must say how many sites take part, from 2 to %d, not %d", config.MaxSites, f.sites)))
 	case f.trusted < 1 || f.trusted > f.sites:
-		return terminal.Usage(fmt.Errorf("--trusted must lie from 1 to --sites, not %d", f.trusted))
+		return terminal.Usage(terminal.Public(fmt.Errorf("--trusted must lie from 1 to --sites, not %d", f.trusted)))
 	}
 	if err := f.begin(cmd); err != nil {
-		return err
+		return terminal.Public(err)
 	}
 	if f.relay == "" {
-		return terminal.Usage(errors.New("say with --relay where all sites reach the relay, such as " +
-			"ws://LOGIN@relay.example:7500; 'dploda relay' starts one, and prints its address"))
+		return terminal.Usage(terminal.Public(errors.New("say with --relay where all sites reach the relay, such as " +
+			"ws://LOGIN@relay.example:7500; 'dploda relay' starts one, and prints its address")))
 	}
 	overrides, err := f.overrides()
 	if err != nil {
-		return terminal.Usage(err)
+		return terminal.Usage(terminal.Public(err))
 	}
 	var run [16]byte
 	rand.Read(run[:])
@@ -100,7 +100,7 @@ func (f *hostFlags) host(cmd *cobra.Command, folder string) error {
 		return err
 	}
 	if err := h.Conclude(cmd.Context()); err != nil {
-		return err
+		return terminal.Public(err)
 	}
 	return f.conclude(cmd, c)
 }
@@ -110,7 +110,7 @@ func (f *hostFlags) negotiate(cmd *cobra.Command, h *lobby.Host, overrides confi
 	for {
 		proposals, err := h.Collect(cmd.Context())
 		if err != nil {
-			return nil, err
+			return nil, terminal.Public(err)
 		}
 		settings, c, err := f.settle(cmd, h.Terms, proposals, overrides)
 		if err != nil {
@@ -122,7 +122,7 @@ func (f *hostFlags) negotiate(cmd *cobra.Command, h *lobby.Host, overrides confi
 			offer.Score = settings.Score
 		}
 		if accepted, err := h.Offer(cmd.Context(), offer); accepted || err != nil {
-			return c, err
+			return c, terminal.Public(err)
 		}
 	}
 }
@@ -133,7 +133,7 @@ func (f *hostFlags) settle(
 ) (*config.RunSpec, *composed, error) {
 	m, err := f.merge(cmd.Context(), t, proposals)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, terminal.Public(err)
 	}
 	if err := f.shareScore(m, overrides); err != nil {
 		return nil, nil, err
@@ -146,11 +146,11 @@ func (f *hostFlags) settle(
 		settings.Name = "joint-" + t.Run[:8]
 	}
 	if settings, err = config.ParseRun("the joint settings", settings.Resolved(), overrides); err != nil {
-		return nil, nil, fmt.Errorf("--set, which works like a variable of the environment, gives no config: %w", err)
+		return nil, nil, terminal.Public(fmt.Errorf("--set, which works like a variable of the environment, gives no config: %w", err))
 	}
 	c, err := f.compose(cmd, settings, m)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, terminal.Public(err)
 	}
 	c.notes = append(notes, c.notes...)
 	return settings, c, nil

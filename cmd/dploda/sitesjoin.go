@@ -54,10 +54,10 @@ mean the same, the host refuses and says which --map decides it; the other sites
 
 func (f *joinFlags) join(cmd *cobra.Command, folder string) error {
 	if err := f.begin(cmd); err != nil {
-		return err
+		return terminal.Public(err)
 	}
 	if f.invitation.Relay == "" {
-		return terminal.Usage(errors.New("give the host's invitation with --invitation, or in " + invitationVariable))
+		return terminal.Usage(terminal.Public(errors.New("give the host's invitation with --invitation, or in " + invitationVariable)))
 	}
 	conn := &transport.Conn{Address: f.relay, Login: f.login}
 	defer conn.Close()
@@ -76,7 +76,7 @@ func (f *joinFlags) visit(cmd *cobra.Command, folder string, g *lobby.Guest) err
 	ctx := cmd.Context()
 	terms, err := g.Terms(ctx)
 	if err != nil {
-		return err
+		return terminal.Public(err)
 	}
 	release, err := f.claimState(terms.ID())
 	if err != nil {
@@ -94,7 +94,7 @@ func (f *joinFlags) visit(cmd *cobra.Command, folder string, g *lobby.Guest) err
 		return err
 	})
 	if err != nil {
-		return err
+		return terminal.Public(err)
 	}
 	err = f.keep(ctx, c)
 	g.Answer(ctx, err == nil)
@@ -108,7 +108,7 @@ func (f *joinFlags) visit(cmd *cobra.Command, folder string, g *lobby.Guest) err
 func (f *joinFlags) surveyUnder(cmd *cobra.Command, folder string, t lobby.Terms) error {
 	declaredGrey := f.Channels == dataset.Grey
 	if err := f.follow(t); err != nil {
-		return terminal.Usage(err)
+		return terminal.Usage(terminal.Public(err))
 	}
 	if err := f.survey(cmd, folder, t.ID()); err != nil {
 		return err
@@ -119,11 +119,11 @@ func (f *joinFlags) surveyUnder(cmd *cobra.Command, folder string, t lobby.Terms
 		}
 	}
 	if !f.party.Proposal.Colour && f.draft.HasColour() && !declaredGrey {
-		return terminal.Usage(errors.New("this site's images are in colour, and the host has chosen grey ones, with " +
-			"--channels or by its base: ask for a run in colour, or give --channels grey if the colours may be lost"))
+		return terminal.Usage(terminal.Public(errors.New("this site's images are in colour, and the host has chosen grey ones, with " +
+			"--channels or by its base: ask for a run in colour, or give --channels grey if the colours may be lost")))
 	}
 	if err := f.checkWindow(t.Host.Window); err != nil {
-		return terminal.Usage(err)
+		return terminal.Usage(terminal.Public(err))
 	}
 	return f.showSurvey(cmd)
 }

@@ -9,6 +9,8 @@ import (
 	"unicode"
 
 	"golang.org/x/text/unicode/norm"
+
+	"github.com/dploda/dploda/internal/data/problem"
 )
 
 // Items is the kind of a Column whose cells are lists. Each of its values is an attribute of kind Item.
@@ -97,21 +99,21 @@ func (all Columns) Check(class string) error {
 	}
 	schema := all.Schema()
 	if n := len(names) + len(schema); n > MaxLabels {
-		return fmt.Errorf("there are %d labels, counting each item of a list, and at most %d are possible: leave some out", n, MaxLabels)
+		return problem.ManyLabels.Errorf("there are %d labels, counting each item of a list, and at most %d are possible: leave some out", n, MaxLabels)
 	}
 	if n := schema.Indicators(); n > MaxIndicators {
-		return fmt.Errorf("the labels have %d values in all, and at most %d are possible beside the classes: leave some out, or join rare ones", n, MaxIndicators)
+		return problem.ManyLabels.Errorf("the labels have %d values in all, and at most %d are possible beside the classes: leave some out, or join rare ones", n, MaxIndicators)
 	}
 	for _, c := range all {
-		if problem := c.problem(); problem != "" {
-			return fmt.Errorf("the column %q %s", c.Name, problem)
+		if fault := c.problem(); fault != "" {
+			return problem.BadDeclaration.Errorf("the column %q %s", c.Name, fault)
 		}
 		if names = append(names, c.Name); c.Kind == Items {
 			names = append(names, c.Values...)
 		}
 	}
 	if name, ok := repeated(names); ok {
-		return fmt.Errorf("%q names two labels: leave one out, or rename it in the table", name)
+		return problem.SameName.Errorf("%q names two labels: leave one out, or rename it in the table", name)
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/data/annotation"
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/drawn"
@@ -83,7 +84,7 @@ func (r Reader) openFiles(d config.Data, folder string, split dataset.Split) (da
 	if unread := Unread(folder); unread != nil {
 		return nil, fmt.Errorf("the data folder cannot be read: %w; mount or copy the images there, or say with --data where they are", unread)
 	}
-	return nil, ownersError(folder, err.Error())
+	return nil, ownersError(folder, err)
 }
 
 // Source is how a config reads the files in a folder.
@@ -133,11 +134,11 @@ func transform(t config.Transform) dataset.Transform {
 
 // ownersError is what is wrong with the private images in a folder. Only the detail may name
 // files and counts; the folder is a setting.
-func ownersError(folder, detail string) error {
+func ownersError(folder string, err error) error {
 	summary := fmt.Sprintf("the private images in %s cannot be used as they are", folder)
 	return &owner.Error{
 		Public:  fmt.Sprintf("%s: what is wrong with them is said on the terminal alone, by 'dploda inspect data %s' on that machine", summary, terminal.Quote(folder)),
-		Summary: summary, Detail: detail,
+		Summary: summary, Detail: err.Error(), Cause: problem.Redact(err),
 	}
 }
 

@@ -50,7 +50,7 @@ func WriteManifest(d config.Data, folder, file string) error {
 	}
 	content, err := Source(d, folder).Manifest(g)
 	if err != nil {
-		return ownersError(folder, folder+": "+err.Error())
+		return ownersError(folder, fmt.Errorf("%s: %w", folder, err))
 	}
 	if err := keepManifest(file, content); err != nil {
 		return err

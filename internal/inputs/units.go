@@ -1,6 +1,7 @@
 package inputs
 
 import (
+	"fmt"
 	"path/filepath"
 
 	"github.com/dploda/dploda/dataset"
@@ -20,7 +21,7 @@ func Units(d config.Data, folder string, train dataset.Dataset) (*dataset.Units,
 	if opened, ok := train.(*dataset.Opened); ok && err == nil && !d.Public {
 		if err := g.CheckNeighbours(opened, units); err != nil {
 			place, _ := Folder(d, folder) // Train has found it
-			return nil, ownersError(place, place+": "+err.Error())
+			return nil, ownersError(place, fmt.Errorf("%s: %w", place, err))
 		}
 	}
 	return units, err

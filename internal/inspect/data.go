@@ -34,7 +34,7 @@ func GroupedData(dir string, known dataset.Known, g dataset.Grouping) (value any
 	if err != nil {
 		return nil, "", err
 	}
-	f := &dataFacts{Notice: ownersNotice, Found: found, Problems: found.Problems()}
+	f := &dataFacts{Notice: ownersNotice, Found: found, Problems: found.Problems().Texts()}
 	for _, p := range found.People {
 		f.Problems = append(f.Problems, p.Detail())
 	}

@@ -67,7 +67,7 @@ func ListFolder(dir string, known Known, g dataset.Grouping) (value any, text st
 	s.Transform = dataset.Transform{ // which fits every image
 		Window: dataset.Window{Own: dataset.WindowMinMax}, Background: dataset.White, Channels: dataset.Grey, Resize: [2]int{1, 1},
 	}
-	return list(s, g, false, found.Questions...)
+	return list(s, g, false, found.Questions.Texts()...)
 }
 
 func sourceOf(found *dataset.Found) dataset.Source {

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-from dploda import findings, pixels
+from dploda import pixels
 from dploda.examples import Examples
 from test_synthesizer import needs
 
@@ -122,9 +122,6 @@ class People(unittest.TestCase):
         for form, told in [("patient{p}_{i}.png", True), ("sub-{p}/{i}.png", True), ("K{p}_slice{i}.png", True), ("10{p}_{i}.png", True),
                            ("patient{i}.png", False), ("img_{i}.png", False), ("2024010{p}_{i}.png", False), ("case7/{i}.png", False)]:
             self.assertEqual(bool(read([form.format(p=i // 2, i=i) for i in range(12)], WORDS).remarks), told, form)
-
-    def test_an_unknown_message_is_not_quoted(self) -> None:
-        self.assertEqual(findings.retell(["ana --secret.png is odd: say --table", "bea is odd"]), ["dploda advises table= for these images"])
 
 
 class Pixels(unittest.TestCase):

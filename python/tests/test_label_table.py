@@ -5,7 +5,6 @@ from typing import Any
 import dploda
 import numpy as np
 from dploda.examples import Examples
-from dploda.findings import retell
 from dploda.program import query
 from test_synthesizer import IMAGES, PATIENTS, Case, needs
 
@@ -52,12 +51,6 @@ class SeveralLabels(Case):
     def test_a_run_of_an_earlier_release_keeps_its_table(self) -> None:
         tables = [Examples(IMAGES, [tuple(row) for row in HOT.tolist()], None, None, [], earlier).table for earlier in (True, False)]
         self.assertEqual([table and list(table.columns) for table in tables], [["label"], ["label_0", "label_1", "label_2"]])
-
-    def test_advice_repeats_no_keyword(self) -> None:
-        lines = ["3 images have transparent pixels", "say --paths or --ignore"]
-        self.assertEqual(retell(lines, words=["--background=white", "--paths=*"]), ["there are transparent pixels, in spite of background=", "dploda advises ignore= for these images"])
-        self.assertIn("pass background=", retell(lines)[0])
-        self.assertNotIn("empty=", retell(["it tells no images apart: leave it out"], words=["--empty=no"])[0])
 
     @needs("pandas")
     def test_vectors_in_a_frame(self) -> None:

@@ -23,6 +23,22 @@ class TestProblems(Case):
         overruled = self.synthesizer(data__skip_checks=["people"]).preview(table, "label")
         self.assertNotIn("unless this is mended", str(overruled.warnings))
 
+    def test_a_message_without_a_kind_is_not_quoted(self) -> None:
+        for name in "train-images-idx3-ubyte", "train.bin":
+            (self.work / "secret").mkdir(exist_ok=True)
+            (self.work / "secret" / name).touch()
+        self.assertIn("several kinds", self.refused(self.synthesizer(), self.work / "secret").details)
+
+    def test_a_wrong_option_is_quoted(self) -> None:
+        self.assertIn("grey or rgb", str(self.refused(self.synthesizer(), IMAGES, LABELS, channels="blue")))
+
+    @needs("pandas")
+    def test_a_column_that_the_caller_has_not_named_stays_private(self) -> None:
+        import pandas as pd
+        files = self.files()
+        pd.DataFrame({"image": files, "secret": [[1.5, 2], [3, 4]] * 60}).to_csv(self.work / "files" / "labels.csv", index=False)
+        self.assertIn("vectors of numbers", str(self.refused(self.synthesizer(class_names=None), self.work / "files", table="labels.csv", label="*")))
+
     def test_copies(self) -> None:
         images = IMAGES.copy()
         images[::3] = IMAGES[0]

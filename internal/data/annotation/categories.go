@@ -2,13 +2,12 @@ package annotation
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/table"
 	"github.com/dploda/dploda/internal/regions"
 )
@@ -31,7 +30,7 @@ func (c *Census) completeKinds(s *Spec, names map[string]string, declared []stri
 		case noRegion.MatchString(kind) && (!valued || value == "0") && len(declared) > 1:
 			continue
 		case valued && s.Format == Table && s.Columns.Kind == "":
-			return fmt.Errorf("--kind %s has values, and the table has no column of categories: name one with --box-columns kind=COLUMN", kind)
+			return problem.BoxColumns.Errorf("--kind %s has values, and the table has no column of categories: name one with --box-columns kind=COLUMN", kind)
 		case valued && !s.pixels() && names != nil: // they may be given by their names
 			parts := strings.Split(value, ",")
 			for j, part := range parts {
@@ -46,7 +45,7 @@ func (c *Census) completeKinds(s *Spec, names map[string]string, declared []stri
 		case len(kinds) == 1 && len(declared) == 1:
 			value = values[0]
 		default:
-			return fmt.Errorf("--kind %s names none of the categories found, which are %s: correct it, or say which values it has, as in --kind NAME=1,2", kind, layout.Joined(layout.Quoted(kinds)))
+			return problem.NoSuchCategory.Errorf("--kind %s names none of the categories found, which are %s: correct it, or say which values it has, as in --kind NAME=1,2", kind, layout.Joined(layout.Quoted(kinds)))
 		}
 		s.Kinds, s.Values = append(s.Kinds, tidy(kind)), append(s.Values, value)
 	}
@@ -55,9 +54,9 @@ func (c *Census) completeKinds(s *Spec, names map[string]string, declared []stri
 	}
 	switch {
 	case len(s.Kinds) == 0:
-		return errors.New("no image has a region")
+		return problem.NoRegion.New("no image has a region")
 	case len(s.Kinds) > regions.MaxKinds:
-		return fmt.Errorf("there are more than %d categories (%s): select some with --kind NAME, or join several with --kind NAME=A,B or, in masks, --kind NAME=1..255", regions.MaxKinds, layout.Joined(layout.Quoted(s.Kinds)))
+		return problem.ManyCategories.Errorf("there are more than %d categories (%s): select some with --kind NAME, or join several with --kind NAME=A,B or, in masks, --kind NAME=1..255", regions.MaxKinds, layout.Joined(layout.Quoted(s.Kinds)))
 	}
 	_, err := newKindMap(*s)
 	return err
@@ -65,7 +64,7 @@ func (c *Census) completeKinds(s *Spec, names map[string]string, declared []stri
 
 // guessKinds makes a category of each value, however rare: whoever publishes them asks about those.
 func (c *Census) guessKinds(s *Spec, names map[string]string) (kinds, values []string) {
-	soft := c.vote(0.1, func(s Sighting) (int, int) { return side(s.soft, s.masked && !s.soft) }, "whether the masks have blurred edges: say --kind NAME=VALUES, such as 128..255")
+	soft := c.vote(0.1, func(s Sighting) (int, int) { return side(s.soft, s.masked && !s.soft) }, problem.MaskValues.New("whether the masks have blurred edges: say --kind NAME=VALUES, such as 128..255"))
 	seen := map[string]bool{}
 	for _, one := range c.Sightings {
 		for _, v := range one.values {
@@ -109,7 +108,7 @@ func (c *Census) hasVoid(values []string) bool {
 	with := c.count(func(s Sighting) bool { return slices.Contains(s.values, "255") })
 	beside := c.count(func(s Sighting) bool { return slices.Contains(s.values, "255") && len(s.values) > 1 })
 	if beside > 0 && beside <= c.few() && (len(values) == 2 || with > beside) {
-		c.Undecided = append(c.Undecided, "whether the value 255 marks a region, or void pixels: say --kind NAME=VALUES")
+		c.Undecided = append(c.Undecided, problem.MaskValues.New("whether the value 255 marks a region, or void pixels: say --kind NAME=VALUES"))
 	}
 	return beside > 0
 }

@@ -2,12 +2,12 @@ package annotation
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/table"
 )
 
@@ -17,7 +17,7 @@ type Census struct {
 	Sightings []Sighting
 	Units     int
 	// Undecided are the settings that a few units would decide, each with the flags that declare it.
-	Undecided []string
+	Undecided problem.Notes
 }
 
 // Declared is what the owner has said beside the Spec.
@@ -36,7 +36,7 @@ func (d Declared) column(role string) bool {
 func (c *Census) few() int { return min(max((c.Units-1)/10, 1), 4) }
 
 // Decisive notes a question if those who decide it are a few units.
-func (c *Census) Decisive(units int, question string) {
+func (c *Census) Decisive(units int, question error) {
 	if units > 0 && units <= c.few() {
 		c.Undecided = append(c.Undecided, question)
 	}
@@ -54,8 +54,8 @@ func (c *Census) count(has func(Sighting) bool) int {
 }
 
 // vote reports whether more than a share of the votes are for something. A unit divides its vote as its
-// images do. If a few units could change the answer, the question is noted, unless it is "".
-func (c *Census) vote(share float64, of func(Sighting) (yes, no int), question string) bool {
+// images do. If a few units could change the answer, the question is noted, unless it is nil.
+func (c *Census) vote(share float64, of func(Sighting) (yes, no int), question error) bool {
 	units := make([][2]int, c.Units)
 	for _, s := range c.Sightings {
 		yes, no := of(s)
@@ -69,7 +69,7 @@ func (c *Census) vote(share float64, of func(Sighting) (yes, no int), question s
 	}
 	const rounding = 1e-6
 	passes, few := func(yes, no float64) bool { return yes > share*(yes+no)+rounding }, float64(c.few())
-	if question != "" && yes > 0 && no > 0 && passes(max(yes-few, 0), no) != passes(yes, max(no-few, 0)) {
+	if question != nil && yes > 0 && no > 0 && passes(max(yes-few, 0), no) != passes(yes, max(no-few, 0)) {
 		c.Undecided = append(c.Undecided, question)
 	}
 	return passes(yes, no)
@@ -83,7 +83,7 @@ func side(yes, no bool) (int, int) {
 
 // Conventions guesses what the numbers in the files mean, and reports whether they must be read again.
 func (c *Census) Conventions(s *Spec, names Names, d Declared) (changed bool) {
-	const mixed = "whether coordinates are pixels or fractions: write all of them one way"
+	mixed := problem.Fractions.New("whether coordinates are pixels or fractions: write all of them one way")
 	relative := func(s Sighting) (int, int) { return side(s.fractional, s.placed) }
 	switch s.Format {
 	case Table:
@@ -94,7 +94,7 @@ func (c *Census) Conventions(s *Spec, names Names, d Declared) (changed bool) {
 		s.Keypoints = !d.Outlines && (names.Keypoints || s.Boxes && c.posed())
 	case Masks:
 		s.Indexed = c.wantsIndices(names, d) &&
-			c.vote(0.5, func(s Sighting) (int, int) { return side(s.paletted, s.masked && !s.paletted) }, "whether the masks have a palette: save all of them one way")
+			c.vote(0.5, func(s Sighting) (int, int) { return side(s.paletted, s.masked && !s.paletted) }, problem.MaskValues.New("whether the masks have a palette: save all of them one way"))
 	}
 	return s.Columns.Relative || s.Relative || s.Keypoints || s.Indexed
 }
@@ -116,7 +116,7 @@ func (c *Census) posed() bool {
 	return c.vote(0.9, func(s Sighting) (int, int) {
 		all := s.poses != nil && len(s.poses) >= s.outlined && slices.Min(s.poses) == usual && slices.Max(s.poses) == usual
 		return side(all, !all && s.outlined > 0)
-	}, "")
+	}, nil)
 }
 
 // wantsIndices reports that the colours of a palette would not do: the owner or a file names numbers
@@ -139,7 +139,7 @@ func (c *Census) wantsIndices(names Names, d Declared) bool {
 		return unseen || !valued && !common(func(v string) bool { return names.Values[v] != "" })
 	}
 	return !common(func(v string) bool { return names.Values[v] != "" }) &&
-		c.vote(0.5, func(s Sighting) (int, int) { return side(s.paletted && s.background == 0, s.background > 0) }, "whether the masks' background is black: say --kind NAME=VALUES")
+		c.vote(0.5, func(s Sighting) (int, int) { return side(s.paletted && s.background == 0, s.background > 0) }, problem.MaskValues.New("whether the masks' background is black: say --kind NAME=VALUES"))
 }
 
 // Implausible says why the marks cannot be meant as they were read.
@@ -148,25 +148,25 @@ func (c *Census) Implausible(s Spec, d Declared) error {
 	outside := c.count(func(s Sighting) bool { return errors.Is(s.Err, errOutside) })
 	switch {
 	case s.Format == YOLO && !s.Keypoints && !d.Outlines && c.posed():
-		return errors.New("their lines may be boxes with keypoints, or polygons: say --boxes for keypoints, or --boxes=false")
+		return problem.MaybeBoxes.New("their lines may be boxes with keypoints, or polygons: say --boxes for keypoints, or --boxes=false")
 	case s.Columns.Rotation != "" && !d.column("rotation"):
-		return fmt.Errorf("the column %q may rotate the boxes: say --box-columns rotation=%[1]s if it has degrees, clockwise about the centre, or else --box-columns rotation=", s.Columns.Rotation)
-	case c.vote(0.5, func(s Sighting) (int, int) { return s.cornersByArea, s.shapes - s.cornersByArea }, ""):
-		return errors.New("by their area, the numbers in bbox are corners, and COCO has left, top, width and height: convert them, or give each object \"bbox_mode\": \"XYXY_ABS\"")
-	case d.Kinds == nil && c.vote(0.5, func(s Sighting) (int, int) { return side(5*s.background < s.pixels, 5*s.background >= s.pixels) }, ""):
-		return errors.New("the regions fill most images, so one value may be the background: name the others with --kind NAME=VALUES, or with --kind NAME=0..127 for black regions on white")
+		return problem.BoxColumns.Errorf("the column %q may rotate the boxes: say --box-columns rotation=%[1]s if it has degrees, clockwise about the centre, or else --box-columns rotation=", s.Columns.Rotation)
+	case c.vote(0.5, func(s Sighting) (int, int) { return s.cornersByArea, s.shapes - s.cornersByArea }, nil):
+		return problem.BadBox.New("by their area, the numbers in bbox are corners, and COCO has left, top, width and height: convert them, or give each object \"bbox_mode\": \"XYXY_ABS\"")
+	case d.Kinds == nil && c.vote(0.5, func(s Sighting) (int, int) { return side(5*s.background < s.pixels, 5*s.background >= s.pixels) }, nil):
+		return problem.RegionsFill.New("the regions fill most images, so one value may be the background: name the others with --kind NAME=VALUES, or with --kind NAME=0..127 for black regions on white")
 	case outside > c.few() && 10*outside > marked:
 		remedy := "correct the coordinates"
 		if sized && c.count(func(s Sighting) bool { return !s.cornered }) <= c.few() {
 			remedy = "they may be corners in place of left, top, width and height: convert them or, in a table, say --box-columns corners=COLUMN"
 		}
 		example := c.Sightings[slices.IndexFunc(c.Sightings, func(s Sighting) bool { return errors.Is(s.Err, errOutside) })].Err
-		return fmt.Errorf("many objects lie outside their images, and the others may be misplaced too (one image %s): %s", strings.TrimSuffix(example.Error(), ": correct the coordinates"), remedy)
+		return problem.BadBox.Errorf("many objects lie outside their images, and the others may be misplaced too (one image %s): %s", strings.TrimSuffix(example.Error(), ": correct the coordinates"), remedy)
 	case s.Columns.Relative && sized && len(s.Columns.Box) == 4 && table.Fold(s.Columns.Box[0]) == "x" && !d.column("x") && c.count(func(s Sighting) bool { return !s.centred }) <= c.few():
-		return fmt.Errorf("fractions in x and y may be the centres of the boxes, or their corners: say --box-columns cx=%s,cy=%s,width=%s,height=%s, or the same with x= and y=", s.Columns.Box[0], s.Columns.Box[1], s.Columns.Box[2], s.Columns.Box[3])
+		return problem.BoxColumns.Errorf("fractions in x and y may be the centres of the boxes, or their corners: say --box-columns cx=%s,cy=%s,width=%s,height=%s, or the same with x= and y=", s.Columns.Box[0], s.Columns.Box[1], s.Columns.Box[2], s.Columns.Box[3])
 	}
 	if shades := c.shadesLost(); shades != nil && !slices.ContainsFunc(d.Kinds, func(kind string) bool { return strings.Contains(kind, "=") }) {
-		return fmt.Errorf("JPEG or scaling has blurred them, and they have the shades %s, which may be several categories: name each as in --kind NAME=%s, or join them with --kind NAME=%d..255", layout.Joined(shades), shades[0], alike)
+		return problem.MaskValues.Errorf("JPEG or scaling has blurred them, and they have the shades %s, which may be several categories: name each as in --kind NAME=%s, or join them with --kind NAME=%d..255", layout.Joined(shades), shades[0], alike)
 	}
 	return nil
 }
@@ -194,12 +194,12 @@ func (c *Census) Complete(s *Spec, names Names, d Declared) error {
 	if s.Format == VOC || s.Format == Table {
 		s.Boxes = true
 	} else if !s.Boxes && !s.pixels() && !d.Outlines {
-		s.Boxes = !c.vote(0.5, func(s Sighting) (int, int) { return s.outlined, s.shapes - s.outlined }, "whether the regions are boxes or outlines: say --boxes or --boxes=false")
+		s.Boxes = !c.vote(0.5, func(s Sighting) (int, int) { return s.outlined, s.shapes - s.outlined }, problem.MaybeBoxes.New("whether the regions are boxes or outlines: say --boxes or --boxes=false"))
 	}
 	if !s.Unturned && !d.Upright {
 		lead := c.count(func(s Sighting) bool { return s.asStored }) - c.count(func(s Sighting) bool { return s.upright })
 		if s.Unturned = lead > c.few(); s.Unturned && lead <= 2*c.few() {
-			c.Undecided = append(c.Undecided, "whether annotations were drawn before EXIF data turned the images: say --unturned or --unturned=false")
+			c.Undecided = append(c.Undecided, problem.Turned.New("whether annotations were drawn before EXIF data turned the images: say --unturned or --unturned=false"))
 		}
 	}
 	return c.completeKinds(s, names.Values, d.Kinds)
@@ -218,12 +218,12 @@ func (c *Census) MostlyWrong() error {
 func (c *Census) Rotated() bool { return c.count(func(s Sighting) bool { return s.rotated }) > 0 }
 
 // Doubts are what the owner should check on the contact sheet.
-func (c *Census) Doubts() (all []string) {
+func (c *Census) Doubts() (all problem.Notes) {
 	if c.count(func(s Sighting) bool { return s.unsure }) > 0 && c.count(func(s Sighting) bool { return s.asStored || s.upright }) <= c.few() {
-		all = append(all, "EXIF data turn some images, and their annotations do not tell whether they were drawn before or after that: if the outlines are off, change --unturned (data.annotations.unturned)")
+		all = append(all, problem.Turned.New("EXIF data turn some images, and their annotations do not tell whether they were drawn before or after that: if the outlines are off, change --unturned (data.annotations.unturned)"))
 	}
 	if c.count(func(s Sighting) bool { return s.otherAxes }) > 0 {
-		all = append(all, "some masks are stored in another orientation than their volumes, and each is turned by its own header: if the outlines are off, give the masks the affine of their images")
+		all = append(all, problem.Aside.New("some masks are stored in another orientation than their volumes, and each is turned by its own header: if the outlines are off, give the masks the affine of their images"))
 	}
 	return all
 }

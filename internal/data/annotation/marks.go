@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/regions"
 )
 
@@ -45,9 +46,9 @@ func (m *Marks) fault(err error) error {
 }
 
 var (
-	errOutside  = errors.New("has an object outside them")
-	errObjects  = fmt.Errorf("gives it more than %d objects: cut the image into tiles", regions.MaxObjects)
-	errVertices = fmt.Errorf("gives it more than %d vertices: simplify the outlines, or export masks", MaxVertices)
+	errOutside  = problem.BadBox.New("has an object outside them")
+	errObjects  = problem.ManyObjects.Errorf("gives it more than %d objects: cut the image into tiles", regions.MaxObjects)
+	errVertices = problem.ManyObjects.Errorf("gives it more than %d vertices: simplify the outlines, or export masks", MaxVertices)
 )
 
 // add takes a shape within the limits. Polygons decide its box.
@@ -68,7 +69,7 @@ func (m *Marks) add(s shape) error {
 	case m.vertices > MaxVertices:
 		return errVertices
 	case !(s.box[0] <= s.box[2] && s.box[1] <= s.box[3] && abs(s.degrees) <= 720 && (s.degrees == 0 || s.box[2]-s.box[0]+s.box[3]-s.box[1] < 1<<20)):
-		return errors.New("has a box of negative size, or with a coordinate that is no number: correct it, or the order of the coordinates")
+		return problem.BadBox.New("has a box of negative size, or with a coordinate that is no number: correct it, or the order of the coordinates")
 	}
 	m.shapes, m.rotated = append(m.shapes, s), m.rotated || s.degrees != 0
 	return nil
@@ -183,18 +184,18 @@ func (m *Marks) fit(g codec.Grid, unturned bool) (h, w int, err error) {
 		h, w = w, h
 	}
 	if m.h > 0 && (m.h != h || m.w != w) {
-		return 0, 0, fmt.Errorf("has %d x %d pixels, and its annotation in %s is for %d x %d: bring them to one size, and scale masks by nearest neighbour", w, h, m.File, m.w, m.h)
+		return 0, 0, problem.MaskSize.Errorf("has %d x %d pixels, and its annotation in %s is for %d x %d: bring them to one size, and scale masks by nearest neighbour", w, h, m.File, m.w, m.h)
 	}
 	for _, k := range m.masks {
 		if k.grid.Depth != g.Depth {
-			return 0, 0, fmt.Errorf("has %d slices, and its mask %s has %d: resample the mask to the image's grid", g.Depth, m.File, k.grid.Depth)
+			return 0, 0, problem.MaskSize.Errorf("has %d slices, and its mask %s has %d: resample the mask to the image's grid", g.Depth, m.File, k.grid.Depth)
 		}
 	}
 	if g.Depth > 1 && m.shapes != nil {
 		return 0, 0, m.fault(errors.New("does not say to which slices of the volume it belongs: export a volume of masks"))
 	}
 	if !m.relative && m.fractional() {
-		return 0, 0, m.fault(errors.New("has coordinates in fractions from 0 to 1, where others have pixels: multiply them by the image's sides"))
+		return 0, 0, m.fault(problem.Fractions.New("has coordinates in fractions from 0 to 1, where others have pixels: multiply them by the image's sides"))
 	}
 	// Tools round, count from 1, and let outlines cross the border a little.
 	const slack, slackPixels = 0.02, 2

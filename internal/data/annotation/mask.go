@@ -2,13 +2,13 @@ package annotation
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"iter"
 	"math"
 	"regexp"
 
 	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/problem"
 )
 
 // A mask is one file: the slices that are read of it, upright.
@@ -43,7 +43,7 @@ func (r *Reader) readMask(m *Marks, image, file string) error {
 
 func (m *Marks) addMask(k mask) error {
 	if m.state(float32(k.grid.H), float32(k.grid.W)) != nil {
-		return errors.New("has another size than the image's other masks: bring them to one")
+		return problem.MaskSize.New("has another size than the image's other masks: bring them to one")
 	}
 	m.masks = append(m.masks, k)
 	return nil
@@ -73,9 +73,9 @@ func (r *Reader) checkSpace(image, file string) error {
 	}
 	switch {
 	case spaces[1].Series() && !spaces[0].Series():
-		return errors.New("has a fourth dimension, such as a channel for each category: join the channels into one volume, with a value for each")
+		return problem.MaskSpace.New("has a fourth dimension, such as a channel for each category: join the channels into one volume, with a value for each")
 	case known[0] && !spaces[0].Holds(spaces[1]):
-		return errors.New("lies elsewhere in space, by its origin, spacing or orientation: resample the mask to the image's grid or, if their voxels agree, give it the image's affine")
+		return problem.MaskSpace.New("lies elsewhere in space, by its origin, spacing or orientation: resample the mask to the image's grid or, if their voxels agree, give it the image's affine")
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/table"
 	"github.com/dploda/dploda/internal/format/plaintext"
 )
@@ -104,7 +105,7 @@ func (l Location) Categories() (all []string) {
 }
 
 // ErrMissing is wrapped where no place has anything for an image.
-var ErrMissing = errors.New("has no annotation")
+var ErrMissing = problem.Unannotated.New("has no annotation")
 
 // Locate tries the places in their order, for an image's path within the data folder. Shared files
 // with the same pattern of images are read together.

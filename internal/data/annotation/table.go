@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/data/cells"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/table"
 )
 
@@ -32,7 +33,7 @@ func (r *Reader) readTable(c *collection, file string) error {
 	at := map[string]int{}
 	for i, name := range slices.Concat([]string{columns.Kind, columns.Rotation, columns.Image}, columns.Box, columns.Size) {
 		if at[name] = t.Column(name); at[name] < 0 && name != "" || i > 1 && name == "" {
-			return fmt.Errorf("has no column %q: correct data.annotations.columns (--box-columns of 'dploda init')", name)
+			return problem.BoxColumns.Errorf("has no column %q: correct data.annotations.columns (--box-columns of 'dploda init')", name)
 		}
 	}
 	for row, err := range t.Rows {

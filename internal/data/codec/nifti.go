@@ -10,6 +10,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/dploda/dploda/internal/data/problem"
 )
 
 const (
@@ -62,7 +64,7 @@ func readNIfTI(file *bufio.Reader, header []byte, s Slices, m *lease) (volume, e
 	}
 	pixelBytes := len(channels) * len(wanted) * h.voxel.size
 	if width*height*pixelBytes > maxVolumeBytes {
-		return volume{}, fmt.Errorf("has more than %d MiB in its slices: lower data.slices.count", maxVolumeBytes>>20)
+		return volume{}, problem.Volumes.Errorf("has more than %d MiB in its slices: lower data.slices.count", maxVolumeBytes>>20)
 	}
 	if err := m.reserve(width, height, pixelBytes+10*len(channels)); err != nil {
 		return volume{}, err

@@ -10,6 +10,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/dploda/dploda/internal/data/problem"
 )
 
 // niftiHeader is what is used of the header of NIfTI-1 or NIfTI-2 (nifti1.h, nifti2.h).
@@ -139,7 +141,7 @@ func openNIfTI(file *bufio.Reader, head []byte) (h niftiHeader, voxels *bufio.Re
 	if intent := field(v.codeType, v.intent, 0); h.series && !analyze {
 		h.rgb = volumes == 3 && h.voxel.kind != 'c' && (intent == intentRGB || intent == intentVector && h.voxel == numberType{'u', 1})
 		if !h.rgb && (components > 1 || slices.Contains([]float64{intentDisplacement, intentVector, intentRGB, intentRGBA}, intent)) {
-			return h, nil, errors.New("is a NIfTI volume of vectors that are not RGB: save one component or channel")
+			return h, nil, problem.Channels.New("is a NIfTI volume of vectors that are not RGB: save one component or channel")
 		}
 	}
 	number := func(at, i int) float64 { return field(v.realType, at, i) }

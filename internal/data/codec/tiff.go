@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"golang.org/x/image/tiff"
+
+	"github.com/dploda/dploda/internal/data/problem"
 )
 
 // directory is a TIFF file's description of one picture (TIFF 6.0, section 2).
@@ -209,7 +211,7 @@ func readTIFF(content []byte, mem *lease) (Image, error) {
 	case first.number(order, tiffPlanar) == 2 && first.number(order, tiffSamples) > 1:
 		return Image{}, errors.New("is a TIFF file with a plane for each channel: save it with the channels of a pixel together (planar configuration 1)")
 	case first.number(order, tiffPhotometric) != 2 && first.number(order, tiffSamples) > 1 && first.number(order, tiffCompression) != 7:
-		return Image{}, errors.New("is a TIFF file with several channels that are not RGB: save one channel, or convert it to RGB")
+		return Image{}, problem.Channels.New("is a TIFF file with several channels that are not RGB: save one channel, or convert it to RGB")
 	case severalPictures(content, order, first):
 		return Image{}, needsSlices("holds several pictures")
 	}

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/dploda/dploda/internal/data/problem"
 )
 
 // stackLayout is what ImageJ, OME, tifffile, MetaMorph, ScanImage, FluoView and PerkinElmer say of a file's planes.
@@ -32,7 +34,7 @@ var (
 	// ScanImage's list or count of the saved channels.
 	savedChannels = regexp.MustCompile(`channelSave = \[\s*\d+[;, ]+\d|numberOfChannelsSave=[2-9]`)
 
-	errUnnamedAxes = errors.New("is a TIFF stack whose axes have no names, and one of them may hold channels: save one channel with the axes ZYX, or convert it to RGB")
+	errUnnamedAxes = problem.Channels.New("is a TIFF stack whose axes have no names, and one of them may hold channels: save one channel with the axes ZYX, or convert it to RGB")
 	errPageless    = errors.New("is a TIFF stack whose planes share pages in a way that is not read: save it with a page for each plane")
 )
 

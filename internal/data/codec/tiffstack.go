@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"regexp"
+
+	"github.com/dploda/dploda/internal/data/problem"
 )
 
 const tiffName = "a TIFF file"
@@ -12,7 +14,7 @@ const tiffName = "a TIFF file"
 // hyperstack matches ImageJ's and OME's descriptions of a file whose pages alternate between channels.
 var hyperstack = regexp.MustCompile(`(?s)^ImageJ=.*\nchannels=([2-9]|\d\d)|<OME.*<Channel .*<Channel `)
 
-var errChannelPages = errors.New("is a TIFF stack with separate pages for several channels: save one channel, or convert it to RGB")
+var errChannelPages = problem.Channels.New("is a TIFF stack with separate pages for several channels: save one channel, or convert it to RGB")
 
 // tiffFile is a classic TIFF file with what its descriptions say.
 type tiffFile struct {

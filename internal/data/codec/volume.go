@@ -3,9 +3,10 @@ package codec
 import (
 	"bufio"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"io"
+
+	"github.com/dploda/dploda/internal/data/problem"
 )
 
 // Slices select the images of a NIfTI file, a multi-frame DICOM file or a TIFF stack. The slices of
@@ -39,7 +40,7 @@ type volume struct {
 
 // needsSlices refuses a volume where no slices are declared.
 func needsSlices(what string) error {
-	return errors.New(what + ": say with data.slices.count (--slices N of 'dploda init') how many slices of each volume to read; the volume is then the unit")
+	return problem.Volumes.New(what + ": say with data.slices.count (--slices N of 'dploda init') how many slices of each volume to read; the volume is then the unit")
 }
 
 // UseSlices is Use for each declared slice of a volume. Any other image is one slice.

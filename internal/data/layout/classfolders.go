@@ -11,6 +11,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/dploda/dploda/internal/data/datadir"
+	"github.com/dploda/dploda/internal/data/problem"
 )
 
 // listClassFolders lists a folder of folders, one for each class: class by class in the
@@ -63,7 +64,7 @@ func bindFolders(t datadir.Dir, names []string, keep func(folder string) bool) (
 	}
 	for _, name := range found {
 		if _, ok := label[name]; !ok {
-			return nil, nil, fmt.Errorf("%s has a folder %q, which is no class of data.class_names: declare it there, name it in data.ignore, or move it away", t.Where, name)
+			return nil, nil, problem.OtherClass.Errorf("%s has a folder %q, which is no class of data.class_names: declare it there, name it in data.ignore, or move it away", t.Where, name)
 		}
 	}
 	return folders, label, nil
@@ -116,7 +117,7 @@ func listFiles(t datadir.Dir, folder string, class int) ([]datadir.File, error) 
 		switch {
 		case f.Unusable != "":
 		case mode.IsDir():
-			return fmt.Errorf("%s/%s is a folder within a class; images lie in DIR/CLASS, or in DIR/train/CLASS and DIR/test/CLASS; for folders in folders say with data.paths which are the classes, such as CLASS/*/*", t.Where, at)
+			return problem.NoClassFolders.Errorf("%s/%s is a folder within a class; images lie in DIR/CLASS, or in DIR/train/CLASS and DIR/test/CLASS; for folders in folders say with data.paths which are the classes, such as CLASS/*/*", t.Where, at)
 		case !mode.IsRegular():
 			f.Unusable = datadir.NotRegular
 		}

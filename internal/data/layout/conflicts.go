@@ -13,6 +13,7 @@ import (
 
 	"github.com/dploda/dploda/internal/data/archive"
 	"github.com/dploda/dploda/internal/data/datadir"
+	"github.com/dploda/dploda/internal/data/problem"
 )
 
 // Check enforces the rule of private runs: a file's class and split follow from its own path and
@@ -158,7 +159,7 @@ func (c checker) links() error {
 			continue // a broken link is a defect of its own
 		}
 		if other, ok := first[target]; ok && other != at {
-			return fmt.Errorf("%s and %s are the same file through a symbolic link, so it would count twice: remove the link", other, at)
+			return problem.Linked.Errorf("%s and %s are the same file through a symbolic link, so it would count twice: remove the link", other, at)
 		}
 		first[target] = at
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/datadir"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/table"
 )
 
@@ -79,9 +80,11 @@ func slashed(file string) string { return path.Clean(strings.ReplaceAll(file, `\
 
 // What a table may have against an image.
 const (
-	NoRow       = "has no class in the table; give it a row, name such files in data.ignore, or move them away"
-	twoClasses  = "has two classes in the table; keep one of its rows"
-	inBothParts = "is held out by one row of the table and not by another; keep one of them"
+	NoRow          = "has no class in the table; give it a row, name such files in data.ignore, or move them away"
+	twoClasses     = "has two classes in the table; keep one of its rows"
+	inBothParts    = "is held out by one row of the table and not by another; keep one of them"
+	notOneHot      = "has another value than 0 and 1 in the columns of the classes"
+	severalClasses = "is of several classes; an image can be of one"
 	// Contested cannot be left out: whether it is trained on would depend on another image.
 	Contested = "is called like another image in a row of the table; put the folder in front of the names there, or name such files in data.ignore"
 )
@@ -256,7 +259,7 @@ func (r *labelReader) rows(file string, test bool) (cells []string, verdicts []v
 	}
 	if name := r.split.TestColumn; name != "" && !test {
 		if mark = rows.Column(name); mark < 0 {
-			return nil, nil, nil, fmt.Errorf("it has no column %q (data.split.test_column), or two", name)
+			return nil, nil, nil, problem.NoSuchColumn.Errorf("it has no column %q (data.split.test_column), or two", name)
 		}
 	}
 	for row := range rows.Hidden {
@@ -290,7 +293,7 @@ func OpenTable(t datadir.Dir, format table.Format) (*table.Table, error) {
 	info, err := fs.Stat(t.FS, format.Name) // to open a pipe would wait for its writer
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, errors.New("there is no such table (data.table.file)")
+		return nil, problem.NoSuchColumn.New("there is no such table (data.table.file)")
 	case err != nil:
 		return nil, err
 	case !info.Mode().IsRegular():
@@ -311,7 +314,7 @@ func OpenTestTable(t datadir.Dir, file string, spec Table) (rows *table.Table, c
 		spec = Table{Image: "1", NoHeader: true, Separator: "\t"}
 	}
 	if rows, err = OpenTable(t, spec.Format(file)); err == nil && rows.Column(spec.Image) < 0 {
-		err = fmt.Errorf("it has no column %q (data.table.image), or two", spec.Image)
+		err = problem.NoSuchColumn.Errorf("it has no column %q (data.table.image), or two", spec.Image)
 	}
 	return rows, spec.Image, err
 }
@@ -339,7 +342,7 @@ func (r *labelReader) columns(y Table, t *table.Table, test bool) (c labelColumn
 	find := func(key, name string) int {
 		i := t.Column(name)
 		if i < 0 && err == nil {
-			err = fmt.Errorf("it has no column %q (%s), or two; its columns are %s", name, key, strings.Join(t.Columns, ", "))
+			err = problem.NoSuchColumn.Errorf("it has no column %q (%s), or two; its columns are %s", name, key, strings.Join(t.Columns, ", "))
 			if len(t.Sheets) > 1 && y.Sheet == "" {
 				err = fmt.Errorf("%w, on the first of its sheets %s (data.table.sheet)", err, Joined(Quoted(t.Sheets)))
 			}
@@ -361,7 +364,7 @@ func (r *labelReader) columns(y Table, t *table.Table, test bool) (c labelColumn
 		return c, err
 	}
 	if r.names == nil {
-		return c, errors.New("say with data.table.label which column holds the classes, or name the columns of the classes in data.class_names")
+		return c, problem.UnclearTable.New("say with data.table.label which column holds the classes, or name the columns of the classes in data.class_names")
 	}
 	for _, name := range r.names {
 		c.classes, c.of = append(c.classes, name), append(c.of, find("data.class_names, without data.table.label", name))
@@ -383,9 +386,9 @@ func (c labelColumns) class(cells []string) (class, wrong string) {
 	for i, column := range c.of {
 		switch yes, known := OneHot(cells[column]); {
 		case !known:
-			return "", "has another value than 0 and 1 in the columns of the classes"
+			return "", notOneHot
 		case yes && class != "":
-			return "", "is of several classes; an image can be of one"
+			return "", severalClasses
 		case yes:
 			class = c.classes[i]
 		}

@@ -1,7 +1,6 @@
 package layout
 
 import (
-	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -10,6 +9,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/dploda/dploda/internal/data/datadir"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/table"
 )
 
@@ -58,13 +58,28 @@ func (l *Listing) label(texts, names []string, undeclared string) {
 // OpenFile opens a file of the listing.
 func (l *Listing) OpenFile(f datadir.File) (fs.File, error) {
 	if f.Unusable != "" {
-		return nil, errors.New(f.Unusable)
+		return nil, kindOf(f.Unusable).New(f.Unusable)
 	}
 	file, err := l.Open(f.Path)
 	if err != nil {
 		return nil, fmt.Errorf("cannot be opened: %w", err)
 	}
 	return file, nil
+}
+
+// kindOf returns the kind of a file's Unusable, which is text because manifests store it.
+func kindOf(unusable string) problem.Kind {
+	switch unusable {
+	case NoRow:
+		return problem.NoRow
+	case twoClasses, inBothParts:
+		return problem.RowsDisagree
+	case Contested:
+		return problem.RowOfSeveral
+	case notOneHot, severalClasses:
+		return problem.NotOneHot
+	}
+	return problem.Undeclared
 }
 
 // MaxClasses is what a uint16 label can tell apart.

@@ -1,5 +1,5 @@
-// Package problem describes what is wrong with a user's images, in the terms of a config. The command line and
-// the Python package add the names of their own flags and keywords.
+// Package problem describes what is wrong with a user's images: a Problem of the check before the first charge, or
+// a message of some Kind. The command line and the Python package add the names of their own flags and keywords.
 package problem
 
 import (

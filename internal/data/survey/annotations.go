@@ -2,7 +2,6 @@ package survey
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -17,6 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/data/archive"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
@@ -91,9 +91,9 @@ func (p *Proposal) findAnnotations(t datadir.Dir, all []datadir.File, masks, dou
 	}
 	switch {
 	case found == nil && given.Asked() && damage != "":
-		return fmt.Errorf("%s: %s", t.Where, damage)
+		return problem.BadAnnotations.Errorf("%s: %s", t.Where, damage)
 	case found == nil && given.Asked():
-		return fmt.Errorf("no masks or boxes of the images were found in %s%s: say where they lie with --annotations, as a folder, a file, or patterns such as 'images/NAME=masks/NAME_mask' (docs/labels.md#masks-and-boxes)",
+		return problem.NoAnnotations.Errorf("no masks or boxes of the images were found in %s%s: say where they lie with --annotations, as a folder, a file, or patterns such as 'images/NAME=masks/NAME_mask' (docs/labels.md#masks-and-boxes)",
 			t.Where, map[bool]string{true: " that fit --boxes or --box-columns"}[given.Boxes || given.Columns != nil])
 	case found == nil:
 		p.askAboutUnread(t, all, slices.DeleteFunc(others, func(file string) bool { return datadir.MayBeImage(file) && !matchesPart(masks, file) }), damage)
@@ -102,7 +102,7 @@ func (p *Proposal) findAnnotations(t datadir.Dir, all []datadir.File, masks, dou
 	best := found[0]
 	for _, place := range given.Places {
 		if !slices.ContainsFunc(slices.Collect(maps.Keys(best.claimed)), Annotations{Places: []string{place}}.names) {
-			return fmt.Errorf("--annotations %s names nothing that is read beside %s: a run reads one format, and one place for an image", terminal.Quote(place), best.spec.Line())
+			return problem.RivalAnnotations.Errorf("--annotations %s names nothing that is read beside %s: a run reads one format, and one place for an image", terminal.Quote(place), best.spec.Line())
 		}
 	}
 	if p.Annotations, p.annotated = &best.spec, best; given.Missing == "" {
@@ -270,7 +270,7 @@ func (a Annotations) CheckColumns() error {
 		}
 	}
 	if len(annotation.GuessColumns(roles).Box) != len(roles) {
-		return errors.New("--box-columns takes image=COLUMN, kind=COLUMN, rotation=COLUMN, and the columns of xmin,ymin,xmax,ymax, of x,y,width,height or of cx,cy,width,height; bbox=COLUMN holds x, y, width and height in one, and corners=COLUMN the corners")
+		return problem.BoxColumns.New("--box-columns takes image=COLUMN, kind=COLUMN, rotation=COLUMN, and the columns of xmin,ymin,xmax,ymax, of x,y,width,height or of cx,cy,width,height; bbox=COLUMN holds x, y, width and height in one, and corners=COLUMN the corners")
 	}
 	return nil
 }
@@ -279,7 +279,7 @@ func (a Annotations) CheckColumns() error {
 func (p *Proposal) declareFlawless() {
 	folders, images := groupImages(p.annotated.images, func(image string) string { return flawless.FindString(path.Base(path.Dir(image))) })
 	for _, folder := range folders {
-		question := fmt.Sprintf("whether the images in %q show no region: say --unannotated empty, or give each an annotation", folder)
+		question := problem.RareUnannotated.Errorf("whether the images in %q show no region: say --unannotated empty, or give each an annotation", folder)
 		if !p.anyAnnotated(images[folder], question) {
 			p.Annotations.Places = append(p.Annotations.Places, annotation.Place{Images: "**/" + folder + "/*"})
 			p.Grounds = append(p.Grounds, Grounds{images[folder], question})
@@ -304,7 +304,7 @@ func (p *Proposal) ignoreMasks() error {
 			return matchesPart([]string{pattern}, file) && !slices.ContainsFunc(p.annotated.images, func(image string) bool { return matchesPart([]string{pattern}, image) })
 		})
 		if i < 0 {
-			return fmt.Errorf("no name of a folder or file tells the mask %s from the images: put the masks into a folder of their own", file)
+			return problem.MaybeMasks.Errorf("no name of a folder or file tells the mask %s from the images: put the masks into a folder of their own", file)
 		}
 		p.Layout.Ignore = append(p.Layout.Ignore, patterns[i])
 	}
@@ -356,12 +356,12 @@ func (p *Proposal) proposeAnnotated(t datadir.Dir, all []datadir.File) bool {
 			return ""
 		})
 		for _, part := range names {
-			parts[part] = p.anyAnnotated(members[part], fmt.Sprintf("whether %q counts as annotated, and so which images are trained on or held out: say --train and --test", part))
+			parts[part] = p.anyAnnotated(members[part], problem.RareAnnotated.Errorf("whether %q counts as annotated, and so which images are trained on or held out: say --train and --test", part))
 		}
 	}
 	if annotated, ok := parts[path.Join(root, "train")]; ok && !annotated && parts[path.Join(root, "test")] && !generic && s.Test == nil {
 		s.Train, p.Layout.Paths = root, "*/CLASS/*"
-		p.Remarks = append(p.Remarks, `only "test" has regions, as in sets for anomaly detection, so it is trained on too: evaluate nothing on it afterwards, or say --train train`)
+		p.Remarks = append(p.Remarks, problem.Aside.New(`only "test" has regions, as in sets for anomaly detection, so it is trained on too: evaluate nothing on it afterwards, or say --train train`))
 		return true
 	}
 	if !generic {

@@ -1,10 +1,10 @@
 package survey
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
@@ -25,10 +25,10 @@ func (f *tableFacts) mentionBoxes(p *Proposal, labelGiven bool) {
 	if !hasBoxes(f.names()) {
 		return
 	}
-	remark := fmt.Sprintf("the rows of %s describe boxes, but the whole image gets the labels of its boxes", f.spec.File)
+	remark := problem.TableOfBoxes.Errorf("the rows of %s describe boxes, but the whole image gets the labels of its boxes", f.spec.File)
 	if label := p.Layout.Table.Label; labelGiven || label == "" {
 		p.Remarks = append(p.Remarks, remark)
 	} else {
-		p.ask("%s. To train on whole images, say --label %s (data.table.label)", remark, terminal.Quote(label))
+		p.ask(problem.TableOfBoxes, "%v. To train on whole images, say --label %s (data.table.label)", remark, terminal.Quote(label))
 	}
 }

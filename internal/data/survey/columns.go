@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/table"
 )
 
@@ -112,7 +113,7 @@ func (f *tableFacts) propose(given layout.Table) *Proposal {
 	p := &Proposal{Layout: layout.Layout{Table: f.spec}}
 	p.Layout.Table.Label = given.Label
 	if f.rival >= 0 {
-		p.ask("the columns %q and %q of %s both hold names of images, but of different ones; one may count the rows: say with --image (data.table.image) which is meant", f.spec.Image, f.columns[f.rival].name, f.spec.File)
+		p.ask(problem.UnclearTable, "the columns %q and %q of %s both hold names of images, but of different ones; one may count the rows: say with --image (data.table.image) which is meant", f.spec.Image, f.columns[f.rival].name, f.spec.File)
 	}
 	split, values := f.splitColumn(given.Label)
 	if split >= 0 {
@@ -124,7 +125,7 @@ func (f *tableFacts) propose(given layout.Table) *Proposal {
 		switch {
 		case i == f.image || i == split || c.name == "" || c.values == nil:
 		case splitName.MatchString(name) && len(c.values) > 1 && !strings.EqualFold(c.name, given.Label):
-			p.Remarks = append(p.Remarks, fmt.Sprintf("all rows of %s are trained on, whatever its column %q says: hold some out with data.split.test_column and test_values", f.spec.File, c.name))
+			p.Remarks = append(p.Remarks, problem.Aside.Errorf("all rows of %s are trained on, whatever its column %q says: hold some out with data.split.test_column and test_values", f.spec.File, c.name))
 		case isUnitColumn(c.name):
 		case labelName.MatchString(name):
 			called = append(called, i)
@@ -145,7 +146,7 @@ func (f *tableFacts) propose(given layout.Table) *Proposal {
 			p.Classes = append(p.Classes, f.columns[i].name)
 		}
 		if !f.oneEach(ones) {
-			p.ask("the columns %s of %s hold 1 for several classes of one image, or for none: name each column that is a label with --label, or all with --label '*'; or say with --class which columns are classes that exclude each other", layout.Joined(layout.Quoted(p.Classes)), f.spec.File)
+			p.ask(problem.NotOneHot, "the columns %s of %s hold 1 for several classes of one image, or for none: name each column that is a label with --label, or all with --label '*'; or say with --class which columns are classes that exclude each other", layout.Joined(layout.Quoted(p.Classes)), f.spec.File)
 		}
 		return p
 	}
@@ -155,7 +156,7 @@ func (f *tableFacts) propose(given layout.Table) *Proposal {
 	}
 	if len(columns) == 0 && len(unlikely) > 0 {
 		p.Layout.Table.Label = f.columns[unlikely[0]].name
-		p.ask("no column of %s is called like one of classes: say with --label (data.table.label) which holds them, of %s", f.spec.File, layout.Joined(layout.Quoted(f.names())))
+		p.ask(problem.UnclearTable, "no column of %s is called like one of classes: say with --label (data.table.label) which holds them, of %s", f.spec.File, layout.Joined(layout.Quoted(f.names())))
 		return p
 	}
 	if len(columns) == 0 {
@@ -172,7 +173,7 @@ func (f *tableFacts) propose(given layout.Table) *Proposal {
 		for _, i := range columns {
 			names = append(names, fmt.Sprintf("%q (%s)", f.columns[i].name, layout.Joined(layout.Quoted(slices.SortedFunc(maps.Keys(f.columns[i].values), table.CompareNatural)))))
 		}
-		p.ask("several columns of %s may hold the classes, %s: say with --label (data.table.label) which", f.spec.File, layout.Joined(names))
+		p.ask(problem.UnclearTable, "several columns of %s may hold the classes, %s: say with --label (data.table.label) which", f.spec.File, layout.Joined(names))
 	}
 	return p
 }

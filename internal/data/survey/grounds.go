@@ -9,7 +9,7 @@ import (
 // the owner must declare it if they belong to a few units. Units are known only once the layout is.
 type Grounds struct {
 	Images   []string
-	Question string // what they decide, with the flags that declare it
+	Question error // what they decide, with the flags that declare it
 }
 
 // groupImages sorts images by a key; those of the key "" are left out.
@@ -25,7 +25,7 @@ func groupImages(images []string, key func(image string) string) (keys []string,
 
 // anyAnnotated reports whether one of a folder's images has an annotation. Where others have none, those
 // that have one are the grounds of the answer.
-func (p *Proposal) anyAnnotated(images []string, question string) bool {
+func (p *Proposal) anyAnnotated(images []string, question error) bool {
 	annotated := slices.DeleteFunc(slices.Clone(images), func(image string) bool { return p.annotated.covered[image] == nil })
 	if len(annotated) > 0 && len(annotated) < len(images) {
 		p.Grounds = append(p.Grounds, Grounds{annotated, question})

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/table"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
@@ -58,7 +59,7 @@ func (s *tableSurvey) arrangeTables(p *Proposal) error {
 	}
 	base := given[first]
 	if base.named == noImages {
-		return fmt.Errorf("none of %s names images that are there", layout.Joined(files))
+		return problem.NamesNoImages.Errorf("none of %s names images that are there", layout.Joined(files))
 	}
 	y := layout.Layout{Table: base.spec}
 	for waiting := slices.Delete(given, first, first+1); len(waiting) > 0; {
@@ -72,17 +73,17 @@ func (s *tableSurvey) arrangeTables(p *Proposal) error {
 				y.Join = append(y.Join, j)
 			}
 			if unmatched > 0 {
-				p.Remarks = append(p.Remarks, fmt.Sprintf("%s has no row for %s of %s, whose cells in its columns count as empty", j.File, terminal.Count(unmatched, "row"), base.spec.File))
+				p.Remarks = append(p.Remarks, problem.PartlyJoined.Errorf("%s has no row for %s of %s, whose cells in its columns count as empty", j.File, terminal.Count(unmatched, "row"), base.spec.File))
 			}
 			return ok
 		})
 		if i < 0 {
-			return fmt.Errorf("%s cannot be joined with %s: give both a column of the same name and values, such as study_id, or one that names the images", waiting[0].spec.File, base.spec.File)
+			return problem.NotJoined.Errorf("%s cannot be joined with %s: give both a column of the same name and values, such as study_id, or one that names the images", waiting[0].spec.File, base.spec.File)
 		}
 		waiting = slices.Delete(waiting, i, i+1)
 	}
 	if sheet := s.known.Table.Sheet; sheet != "" && sheet != base.spec.Sheet && !slices.ContainsFunc(y.Join, func(j layout.Join) bool { return j.Sheet == sheet }) {
-		return fmt.Errorf("none of %s has the sheet %q", layout.Joined(files), sheet)
+		return problem.UnclearTable.Errorf("none of %s has the sheet %q", layout.Joined(files), sheet)
 	}
 	s.known.Table.File, s.known.Table.Sheet, s.known.Join = base.spec.File, base.spec.Sheet, y.Join
 	p.Layout.Join = y.Join

@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/data/cells"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/table"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
@@ -67,6 +68,14 @@ func (c *labelColumn) flag(name, value string) string {
 	return flag
 }
 
+// about names the column in a kind only if the owner has named it: a table's own names are private.
+func (c *labelColumn) about(kind problem.Kind) problem.Kind {
+	if c.named {
+		kind.Label = c.Name
+	}
+	return kind
+}
+
 // leaveOut is that remedy.
 func (c *labelColumn) leaveOut() string {
 	if c.starred {
@@ -75,19 +84,27 @@ func (c *labelColumn) leaveOut() string {
 	return "leave it out"
 }
 
-// orList is the further remedy for values that may be lists.
-func (c *labelColumn) orList(values []string) string {
+// orList is the further remedy for values that may be lists; nil if they are none.
+func (c *labelColumn) orList(values []string) error {
 	for _, separator := range []string{"|", ";", ",", "/"} {
 		if c.Kind == attributes.Category && !c.single && 4*len(slices.DeleteFunc(slices.Clone(values), func(value string) bool { return !strings.Contains(value, separator) })) > len(values) {
-			return "; if the cells are lists, say " + c.flag("separator", separator)
+			return c.about(problem.MaybeList).New("if the cells are lists, say " + c.flag("separator", separator))
 		}
 	}
-	return ""
+	return nil
+}
+
+// orElse adds a further remedy to a message, unless it is nil.
+func orElse(err, more error) error {
+	if more == nil {
+		return err
+	}
+	return fmt.Errorf("%w; %w", err, more)
 }
 
 // publish notes that some images put something into the config.
-func (c *labelColumn) publish(what string, images []int, more string) {
-	remedy := "name the values that anybody may know with " + c.flag("values", "A,B") + ", which leaves the others out" + more
+func (c *labelColumn) publish(what string, images []int, more error) {
+	remedy := orElse(c.about(problem.RareValue).New("name the values that anybody may know with "+c.flag("values", "A,B")+", which leaves the others out"), more)
 	c.guesses = append(c.guesses, Guess{Column: c.Name, What: what, Remedy: remedy, Images: images})
 }
 
@@ -151,7 +168,7 @@ func (c *labelColumn) applyUncertain(named bool) error {
 			c.Missing = append(slices.Clip(c.Missing), "-1")
 		}
 	case named && (minusOne || c.with(func(cell string) bool { return cells.Uncertain(cell, c.Kind) }) == nil):
-		return fmt.Errorf("%s has no effect, since the label is not one of yes and no: say %s for the cells that mark an unknown value", c.flag("uncertain", c.Uncertain), c.flag("missing", "A,B"))
+		return c.about(problem.NoEffect("uncertain")).Errorf("%s has no effect, since the label is not one of yes and no: say %s for the cells that mark an unknown value", c.flag("uncertain", c.Uncertain), c.flag("missing", "A,B"))
 	}
 	return nil
 }
@@ -172,7 +189,7 @@ func (c *labelColumn) isClass(named, only bool) bool {
 		return false
 	}
 	g := Guess{Column: c.Name, What: "empty or uncertain cells", Images: c.with(c.unknown),
-		Remedy: "say " + c.flag("empty", attributes.UnknownWord) + " to keep these images, or name each value with --class NAME to leave them out"}
+		Remedy: c.about(problem.RareUnknown).New("say " + c.flag("empty", attributes.UnknownWord) + " to keep these images, or name each value with --class NAME to leave them out")}
 	if only && c.Empty+c.Uncertain == "" && c.Missing == nil { // -1 and unknown may well be classes
 		if !named {
 			return true
@@ -180,7 +197,7 @@ func (c *labelColumn) isClass(named, only bool) bool {
 		g.Ignored, g.Images = strayCells, c.with(func(cell string) bool { return cells.Empty(cell) && !strings.EqualFold(cell, attributes.UnknownWord) })
 	}
 	if c.Empty != "" && len(g.Images) > 0 { // the owner has said what they mean, but not that this label has some
-		g.Remedy = "name the column, as in " + c.flag("empty", c.Empty)
+		g.Remedy = c.about(problem.RareUnknown).New("name the column, as in " + c.flag("empty", c.Empty))
 	}
 	c.guesses = append(c.guesses, g)
 	return len(g.Images) <= g.Ignored
@@ -216,15 +233,15 @@ func (c *labelColumn) checkPublic() error {
 	}
 	values := slices.Collect(maps.Keys(c.byValue()))
 	if identifies(c.Name, values, c.named) {
-		return fmt.Errorf("the values of labels are published, and the column %q seems to hold names of people, addresses or dates: %s, or name the values that anybody may know with %s",
+		return c.about(problem.Personal).Errorf("the values of labels are published, and the column %q seems to hold names of people, addresses or dates: %s, or name the values that anybody may know with %s",
 			c.Name, c.leaveOut(), c.flag("values", "A,B"))
 	}
 	if n := len(values); c.starred && c.Kind == attributes.Category && n > mostLevels && n <= attributes.MaxIndicators && countNumbers(values) <= mostLevels && !labelName.MatchString(plain(c.Name)) {
-		return fmt.Errorf("the values of labels are published, and the column %q has %d different ones, which may be names: %s, or add --label %s if anybody may know them",
+		return c.about(problem.Personal).Errorf("the values of labels are published, and the column %q has %d different ones, which may be names: %s, or add --label %s if anybody may know them",
 			c.Name, n, c.leaveOut(), terminal.Quote(c.Name))
 	}
 	if names := properNames(c.Name, values); c.starred && names != nil {
-		return fmt.Errorf("the values of labels are published, and those of the column %q, such as %q, may be names: %s, or add --label %s if anybody may know them",
+		return c.about(problem.Personal).Errorf("the values of labels are published, and those of the column %q, such as %q, may be names: %s, or add --label %s if anybody may know them",
 			c.Name, names[0], c.leaveOut(), terminal.Quote(c.Name))
 	}
 	return nil
@@ -238,7 +255,7 @@ func (c *labelColumn) guessValues(separator string) error {
 		values = slices.SortedFunc(maps.Keys(images), table.CompareNatural)
 	}
 	if filled := c.with(func(cell string) bool { return cell != "" }); c.starred && filled != nil && c.Kind == attributes.Binary {
-		c.guesses = append(c.guesses, Guess{Column: c.Name, What: "cells that are not empty", Remedy: c.leaveOut() + ", or add --label " + terminal.Quote(c.Name), Images: filled})
+		c.guesses = append(c.guesses, Guess{Column: c.Name, What: "cells that are not empty", Remedy: c.about(problem.RareKnown).New(c.leaveOut() + ", or add --label " + terminal.Quote(c.Name)), Images: filled})
 	}
 	switch numbers := countNumbers(values); {
 	case declared:
@@ -248,19 +265,19 @@ func (c *labelColumn) guessValues(separator string) error {
 	case c.Kind == attributes.Binary:
 		return c.guessSpelling()
 	case c.Kind == attributes.Category && numbers > mostLevels && !isUnitColumn(c.Name):
-		return fmt.Errorf("the column %q has %d different numbers: declare the edges of a few bins, as in %s, or %s", c.Name, numbers, c.flag("bins", "40,60"), c.leaveOut())
+		return c.about(problem.ManyNumbers).Errorf("the column %q has %d different numbers: declare the edges of a few bins, as in %s, or %s", c.Name, numbers, c.flag("bins", "40,60"), c.leaveOut())
 	case isUnitColumn(c.Name), len(values) > attributes.MaxIndicators, ArePeople(values, FewOfAPerson*len(values)),
 		slices.ContainsFunc(values, func(value string) bool { return len(value) > longName || imageEnding.MatchString(value) }):
 		remedy := c.leaveOut()
 		if !c.grouped {
 			remedy += ", give it to --unit-column if it names people"
 		}
-		return fmt.Errorf("the values of labels are published, and the column %q seems to hold identifiers or free text: %s, or name the values that anybody may know with %s%s",
-			c.Name, remedy, c.flag("values", "A,B"), c.orList(values))
+		return orElse(c.about(problem.FreeText).Errorf("the values of labels are published, and the column %q seems to hold identifiers or free text: %s, or name the values that anybody may know with %s",
+			c.Name, remedy, c.flag("values", "A,B")), c.orList(values))
 	default:
 		more := c.orList(values)
 		if c.Kind == attributes.Category && numbers > 2 && 2*numbers > len(values) {
-			more = "; if they are measurements, say " + c.flag("bins", "40,60")
+			more = c.about(problem.ManyNumbers).New("if they are measurements, say " + c.flag("bins", "40,60"))
 		}
 		for _, value := range values {
 			c.publish(fmt.Sprintf("%q", value), images[value], more)
@@ -278,11 +295,11 @@ func (c *labelColumn) guessValues(separator string) error {
 		}
 	}
 	if c.Values = values; c.Kind == attributes.Category && len(values) == 1 {
-		more := ", or name the values that other sites of a joint run have too, with " + c.flag("values", "A,B")
+		kind, more := problem.OneValue, ", or name the values that other sites of a joint run have too, with "+c.flag("values", "A,B")
 		if c.images[""] != nil && !isNo(c.Empty) {
-			more = " or, if its empty cells mean no, say " + c.flag("empty", "no")
+			kind, more = problem.OnlyYes, " or, if its empty cells mean no, say "+c.flag("empty", "no")
 		}
-		return fmt.Errorf("the column %q has one value, so it tells no images apart: %s%s", c.Name, c.leaveOut(), more)
+		return c.about(kind).Errorf("the column %q has one value, so it tells no images apart: %s%s", c.Name, c.leaveOut(), more)
 	}
 	return nil
 }
@@ -292,16 +309,16 @@ func (c *labelColumn) guessValues(separator string) error {
 func (c *labelColumn) guessSpelling() error {
 	if c.yes != "" {
 		c.Values = []string{"no", c.yes}
-		c.guesses = append(c.guesses, Guess{Column: c.Name, What: fmt.Sprintf("%q", c.yes), Remedy: "say " + c.flag("values", c.yes) + " " + c.flag("empty", "no") + " if anybody may know that",
+		c.guesses = append(c.guesses, Guess{Column: c.Name, What: fmt.Sprintf("%q", c.yes), Remedy: c.about(problem.RareValue).New("say " + c.flag("values", c.yes) + " " + c.flag("empty", "no") + " if anybody may know that"),
 			Images: c.with(func(cell string) bool { return strings.ToLower(cell) == c.yes })})
 		return nil
 	}
 	if c.Values = []string{"0", "1"}; c.hasMinusOne() {
-		remedy := fmt.Sprintf("say --uncertain unknown if -1 is uncertain, or %s if it means no", c.flag("values", "-1,1"))
+		remedy := c.about(problem.MinusOne).Errorf("say --uncertain unknown if -1 is uncertain, or %s if it means no", c.flag("values", "-1,1"))
 		if !c.signed() {
 			c.guesses = append(c.guesses, Guess{Column: c.Name, What: "0", Remedy: remedy, Images: c.with(isNo)})
 		} else if c.with(cells.Empty) != nil {
-			return fmt.Errorf("the column %q has -1 and empty cells, but no 0: %s", c.Name, remedy)
+			return fmt.Errorf("the column %q has -1 and empty cells, but no 0: %w", c.Name, remedy)
 		} else {
 			c.Values[0], c.guesses = "-1", append(c.guesses, Guess{Column: c.Name, What: "-1", Remedy: remedy, Images: c.images["-1"]})
 			return nil
@@ -313,7 +330,7 @@ func (c *labelColumn) guessSpelling() error {
 			no, yes := spell(pair[0]), spell(pair[1])
 			if images := slices.Concat(c.images[no], c.images[yes]); len(images) > 0 {
 				c.Values = []string{no, yes}
-				c.publish(fmt.Sprintf("%q or %q", no, yes), images, "")
+				c.publish(fmt.Sprintf("%q or %q", no, yes), images, nil)
 				return nil
 			}
 		}
@@ -321,9 +338,9 @@ func (c *labelColumn) guessSpelling() error {
 	return nil
 }
 
-func (c *labelColumn) remarks() (remarks []string) {
+func (c *labelColumn) remarks() (remarks problem.Notes) {
 	if c.Kind == attributes.Items && c.None == emptyList && c.Empty == "" && c.images[""] != nil {
-		remarks = append(remarks, fmt.Sprintf("the empty cells of %q are read as unknown: say %s if they mean that no item applies", c.Name, c.flag("empty", "no")))
+		remarks = append(remarks, c.about(problem.EmptyItems).Errorf("the empty cells of %q are read as unknown: say %s if they mean that no item applies", c.Name, c.flag("empty", "no")))
 	}
 	if c.Kind != attributes.Binary {
 		remarks = append(remarks, alike("value", "values", c.Values)...)
@@ -340,11 +357,11 @@ func (c *labelColumn) remarks() (remarks []string) {
 	switch list := layout.Joined(others); {
 	case others == nil:
 	case c.Other == "":
-		remarks = append(remarks, fmt.Sprintf("the column %q has cells that fit no single bin, %s: correct them, move an edge, or say %s", c.Name, list, c.flag("other", attributes.UnknownWord)))
+		remarks = append(remarks, c.about(problem.NoSingleBin).Errorf("the column %q has cells that fit no single bin, %s: correct them, move an edge, or say %s", c.Name, list, c.flag("other", attributes.UnknownWord)))
 	case c.Kind == attributes.Items:
-		remarks = append(remarks, fmt.Sprintf("the column %q has undeclared items, which are left out: %s", c.Name, list))
+		remarks = append(remarks, c.about(problem.OtherValues).Errorf("the column %q has undeclared items, which are left out: %s", c.Name, list))
 	default:
-		remarks = append(remarks, fmt.Sprintf("the column %q has undeclared values, which are read as %s: %s", c.Name, c.Other, list))
+		remarks = append(remarks, c.about(problem.OtherValues).Errorf("the column %q has undeclared values, which are read as %s: %s", c.Name, c.Other, list))
 	}
 	return remarks
 }

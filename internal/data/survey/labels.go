@@ -3,7 +3,6 @@ package survey
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"path"
 	"reflect"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/data/cells"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/table"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
@@ -49,7 +49,7 @@ func (l Labels) newColumn(name string) *labelColumn {
 // A Guess is something that a config will publish of a label, because some images have it.
 type Guess struct {
 	Column, What string
-	Remedy       string
+	Remedy       error
 	Images       []int // within Evidence.Files
 	Ignored      int   // so many would not have led to it
 }
@@ -78,7 +78,7 @@ func (s tableSurvey) proposeLabels(p *Proposal) error {
 		return err
 	}
 	if i := slices.IndexFunc(names, func(name string) bool { return rows.Column(name) < 0 }); i >= 0 && given.Columns != nil && len(s.tables) > 1+len(p.Layout.Join) {
-		return fmt.Errorf("%s has no column %q, or two; its columns are %s. Where the labels lie in several tables, name each with a --table of its own", spec.File, names[i], strings.Join(rows.Columns, ", "))
+		return problem.NoSuchColumn.Errorf("%s has no column %q, or two; its columns are %s. Where the labels lie in several tables, name each with a --table of its own", spec.File, names[i], strings.Join(rows.Columns, ", "))
 	} else if i >= 0 && len(names) == 1 {
 		return nil // the listing reports that
 	}
@@ -108,7 +108,7 @@ func (s tableSurvey) proposeLabels(p *Proposal) error {
 func (p *Proposal) takeLabel(c *labelColumn, rows *table.Table, first, only bool) error {
 	if first && p.given.Classes {
 		if p.Layout.Table.Label = c.Name; c.declared {
-			return fmt.Errorf("--class makes %q the column of the classes, which takes no other declaration: leave one of them out", c.Name)
+			return problem.ClassDeclared.Errorf("--class makes %q the column of the classes, which takes no other declaration: leave one of them out", c.Name)
 		}
 		return nil
 	}
@@ -125,7 +125,7 @@ func (p *Proposal) takeLabel(c *labelColumn, rows *table.Table, first, only bool
 		return nil
 	}
 	if n := len(c.with(c.unknown)); first && !measured && !c.declared && c.Kind == attributes.Category && n > 0 {
-		p.Remarks = append(p.Remarks, fmt.Sprintf("%q is unknown for %s, and so is not the class. Images show a class more clearly than another label: to make it the class and leave these out, name each value with --class NAME", c.Name, terminal.Count(n, "image")))
+		p.Remarks = append(p.Remarks, problem.Aside.Errorf("%q is unknown for %s, and so is not the class. Images show a class more clearly than another label: to make it the class and leave these out, name each value with --class NAME", c.Name, terminal.Count(n, "image")))
 	}
 	return c.guessValues(rows.Separator)
 }
@@ -145,7 +145,7 @@ func (p *Proposal) checkDeclaredOfAll() {
 	} {
 		value := key.of(every)
 		if value != "" && !slices.ContainsFunc(p.Layout.Attributes, func(c attributes.Column) bool { return key.of(c) == value }) {
-			p.Remarks = append(p.Remarks, fmt.Sprintf("--%s %s has no effect, since it fits none of the labels; --%[1]s %[3]s declares it of one", key.flag, terminal.Quote(value), terminal.Quote("COLUMN="+value)))
+			p.Remarks = append(p.Remarks, problem.NoEffect(key.flag).Errorf("--%s %s has no effect, since it fits none of the labels; --%[1]s %[3]s declares it of one", key.flag, terminal.Quote(value), terminal.Quote("COLUMN="+value)))
 		}
 	}
 }
@@ -187,7 +187,7 @@ func (p *Proposal) labelNames(rows *table.Table) (names []string, _ error) {
 				continue
 			}
 			if i := slices.IndexFunc(names, func(other string) bool { return other != name && strings.EqualFold(other, name) }); i >= 0 && name != pattern && !among(names, name) {
-				return nil, fmt.Errorf("the columns %q and %q differ only in capitals: spell them alike, or give them different names", names[i], name)
+				return nil, problem.AlikeNames.Errorf("the columns %q and %q differ only in capitals: spell them alike, or give them different names", names[i], name)
 			}
 			if !among(names, name) {
 				names = append(names, name)
@@ -199,18 +199,18 @@ func (p *Proposal) labelNames(rows *table.Table) (names []string, _ error) {
 	}
 	for _, skip := range p.given.Labels.Skipped {
 		if !hasColumn(rows, skip) || rows.Column(skip) >= 0 && among(names, skip) {
-			return nil, fmt.Errorf("--skip-label %s takes no column out of a pattern of --label; the columns are %s", terminal.Quote(skip), strings.Join(rows.Columns, ", "))
+			return nil, problem.NoEffect("skip_label").Errorf("--skip-label %s takes no column out of a pattern of --label; the columns are %s", terminal.Quote(skip), strings.Join(rows.Columns, ", "))
 		}
 	}
 	if names == nil {
-		return nil, errors.New("--skip-label leaves no label")
+		return nil, problem.NoEffect("skip_label").New("--skip-label leaves no label")
 	}
 	for _, c := range p.given.Labels.Declared {
 		if c.Name != "" && rows.Column(c.Name) < 0 {
-			return nil, fmt.Errorf("something is declared of %q, but %s has no column of that name; its columns are %s", c.Name, y.Table.File, strings.Join(rows.Columns, ", "))
+			return nil, problem.NoLabel.Errorf("something is declared of %q, but %s has no column of that name; its columns are %s", c.Name, y.Table.File, strings.Join(rows.Columns, ", "))
 		}
 		if c.Name != "" && !among(names, c.Name) {
-			return nil, fmt.Errorf("something is declared of a column that is no label: add --label %s", terminal.Quote(c.Name))
+			return nil, problem.NoLabel.Errorf("something is declared of a column that is no label: add --label %s", terminal.Quote(c.Name))
 		}
 	}
 	return names, nil
@@ -226,7 +226,7 @@ func matchesColumn(pattern, name string) bool {
 }
 
 // ErrManyLabels refuses more columns than a run can carry.
-var ErrManyLabels = fmt.Errorf("at most %d columns can be labels: name fewer with --label", attributes.MaxLabels)
+var ErrManyLabels = problem.ManyLabels.Errorf("at most %d columns can be labels: name fewer with --label", attributes.MaxLabels)
 
 // readColumns gathers the cells of the training images, and returns these too.
 func (s tableSurvey) readColumns(y layout.Layout, given Labels, rows *table.Table, names []string) (columns []*labelColumn, files []string, _ error) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/data/cells"
+	"github.com/dploda/dploda/internal/data/problem"
 )
 
 // noSeparator declares that a column's cells are single values.
@@ -98,10 +99,10 @@ func (c *labelColumn) guessSeparator(known []string) error {
 	switch {
 	case c.single || c.Separator != "" || separator == "" || strings.Contains(strings.Join(c.Values, ""), separator):
 	case !sure && c.Values == nil && separator == ",":
-		return fmt.Errorf("the column %q may hold numbers with decimal commas, or lists: say %s for measurements, %s for lists, or %s if each number is a category",
+		return c.about(problem.CommasOrList).Errorf("the column %q may hold numbers with decimal commas, or lists: say %s for measurements, %s for lists, or %s if each number is a category",
 			c.Name, c.flag("bins", "1.5,3"), c.flag("separator", ","), c.flag("separator", noSeparator))
 	case !sure && c.Values == nil:
-		return fmt.Errorf("the column %q may hold names of several words, or lists with spaces between their items: say %s for names, or %s for lists",
+		return c.about(problem.WordsOrList).Errorf("the column %q may hold names of several words, or lists with spaces between their items: say %s for names, or %s for lists",
 			c.Name, c.flag("separator", noSeparator), c.flag("separator", " "))
 	default:
 		c.Separator = separator
@@ -112,7 +113,7 @@ func (c *labelColumn) guessSeparator(known []string) error {
 
 // publishSeparator notes the cells that make the column a list: those with several items, and any that it cannot do without.
 func (c *labelColumn) publishSeparator(known []string) {
-	g := Guess{Column: c.Name, What: "cells that make it a list", Remedy: "correct these cells, or say " + c.flag("separator", c.Separator) + " or " + c.flag("separator", noSeparator),
+	g := Guess{Column: c.Name, What: "cells that make it a list", Remedy: c.about(problem.RareList).New("correct these cells, or say " + c.flag("separator", c.Separator) + " or " + c.flag("separator", noSeparator)),
 		Images: c.with(func(cell string) bool { return isLiteral(cell) || len(cells.Split(cell, c.Separator)) > 1 })}
 	c.guesses = append(c.guesses, g)
 	if len(known) > attributes.MaxIndicators { // it is no category either way
@@ -135,7 +136,7 @@ var (
 func (c *labelColumn) refuseVectors(known []string, list bool) error {
 	const notRead = "Masks and boxes are not read as labels (docs/labels.md#masks-and-boxes)"
 	if slices.ContainsFunc(known, cells.Nested) {
-		return fmt.Errorf("the column %q holds nested lists or objects, as masks and boxes are written, and no labels: %s. %s", c.Name, c.leaveOut(), notRead)
+		return c.about(problem.Vectors).Errorf("the column %q holds nested lists or objects, as masks and boxes are written, and no labels: %s. %s", c.Name, c.leaveOut(), notRead)
 	}
 	if c.Separator == "" && all(known, isNumber) {
 		return nil
@@ -161,9 +162,9 @@ func (c *labelColumn) refuseVectors(known []string, list bool) error {
 	switch fixed := len(lengths) == 1; {
 	case longest < 2 || longest == 2 && !list:
 	case hot && (fixed || longest > 2):
-		return fmt.Errorf("the column %q holds multi-hot vectors, whose places have no names: give each place a column of 0 and 1, or list the names that apply, as in Mass|Edema", c.Name)
+		return c.about(problem.MultiHot).Errorf("the column %q holds multi-hot vectors, whose places have no names: give each place a column of 0 and 1, or list the names that apply, as in Mass|Edema", c.Name)
 	case fixed || fours || fractions && list && c.Separator == "":
-		return fmt.Errorf("the column %q holds vectors of numbers, such as the coordinates of boxes, and no labels: %s. %s. %s", c.Name, c.leaveOut(), notRead, remedy)
+		return c.about(problem.Vectors).Errorf("the column %q holds vectors of numbers, such as the coordinates of boxes, and no labels: %s. %s. %s", c.Name, c.leaveOut(), notRead, remedy)
 	}
 	return nil
 }
@@ -175,12 +176,12 @@ func (c *labelColumn) guessRows(boxes bool) error {
 	case c.Kind == attributes.Items || len(c.differing) == 0:
 	case c.Kind == attributes.Category && boxes && !c.single:
 		c.Kind, c.Separator = attributes.Items, "|"
-		c.guesses = append(c.guesses, Guess{Column: c.Name, What: "several rows of an image that make it a list", Remedy: "correct these rows, or say " + remedy, Images: c.differing})
+		c.guesses = append(c.guesses, Guess{Column: c.Name, What: "several rows of an image that make it a list", Remedy: c.about(problem.RareList).New("correct these rows, or say " + remedy), Images: c.differing})
 	case len(c.differing) <= strayCells: // the listing names these
 	case c.Kind == attributes.Category && !c.single:
-		return fmt.Errorf("many images have several rows, which differ in the column %q: say %s if each row is one finding of its image, or else keep one row for each image", c.Name, remedy)
+		return c.about(problem.RowsDiffer).Errorf("many images have several rows, which differ in the column %q: say %s if each row is one finding of its image, or else keep one row for each image", c.Name, remedy)
 	default:
-		return fmt.Errorf("many images have several rows, which differ in the column %q: keep one row for each image, or %s", c.Name, c.leaveOut())
+		return c.about(problem.RowsDiffer).Errorf("many images have several rows, which differ in the column %q: keep one row for each image, or %s", c.Name, c.leaveOut())
 	}
 	return nil
 }

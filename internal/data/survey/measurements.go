@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/data/cells"
+	"github.com/dploda/dploda/internal/data/problem"
 )
 
 // isNumber holds for a number without a symbol, in any notation.
@@ -56,7 +57,7 @@ func (c *labelColumn) guessNotation(separator string) error {
 		}
 	}
 	if c.Symbol != "" {
-		c.guesses = append(c.guesses, Guess{Column: c.Name, What: fmt.Sprintf("%q", c.Symbol), Remedy: "write bare numbers", Images: symbols[c.Symbol]})
+		c.guesses = append(c.guesses, Guess{Column: c.Name, What: fmt.Sprintf("%q", c.Symbol), Remedy: c.about(problem.RareSymbol).New("write bare numbers"), Images: symbols[c.Symbol]})
 	}
 	if err := c.guessDecimal(decimals, commas, separator); err != nil {
 		return err
@@ -67,13 +68,13 @@ func (c *labelColumn) guessNotation(separator string) error {
 // guessDecimal declares the decimal sign where some cells, such as 1,250, depend on it.
 func (c *labelColumn) guessDecimal(images map[string][]int, commas []int, separator string) error {
 	point, comma, both := images["."], images[","], images[".,"]
-	remedy := fmt.Sprintf("say %s if 1,250 is a little more than one, or %s if it is over a thousand", c.flag("decimal", ","), c.flag("decimal", "."))
+	remedy := c.about(problem.UnclearDecimal).Errorf("say %s if 1,250 is a little more than one, or %s if it is over a thousand", c.flag("decimal", ","), c.flag("decimal", "."))
 	var evidence []int
 	switch {
 	case c.Decimal != "" || both == nil:
 		return nil
 	case point != nil && comma != nil, point == nil && comma == nil && separator == ";":
-		return fmt.Errorf("the column %q has numbers in which a comma or a point may be the decimal sign, or mark thousands: %s", c.Name, remedy)
+		return fmt.Errorf("the column %q has numbers in which a comma or a point may be the decimal sign, or mark thousands: %w", c.Name, remedy)
 	case comma != nil:
 		c.Decimal, evidence = ",", comma
 	case commas == nil:
@@ -105,14 +106,14 @@ func (c *labelColumn) checkPercentages() error {
 	last, above, numbers := c.Bins[len(c.Bins)-1], 0, c.numbers()
 	for cell, x := range numbers {
 		if x > 0 && x <= 1 && !strings.Contains(cell, "%") {
-			return fmt.Errorf("the column %q has percentages beside bare fractions: write all of them one way", c.Name)
+			return c.about(problem.MixedPercentages).Errorf("the column %q has percentages beside bare fractions: write all of them one way", c.Name)
 		}
 		if x > 1 {
 			above++
 		}
 	}
 	if last < 1 && 2*above > len(numbers) {
-		return fmt.Errorf("the column %q holds percentages, so its edges are in percent too: write 50 for a half", c.Name)
+		return c.about(problem.PercentEdges).Errorf("the column %q holds percentages, so its edges are in percent too: write 50 for a half", c.Name)
 	}
 	return nil
 }
@@ -142,6 +143,6 @@ func (c *labelColumn) checkCodes() error {
 	declare := func(more ...string) string {
 		return c.flag("missing", strings.Join(slices.Concat(c.Missing, more), ","))
 	}
-	return fmt.Errorf("the column %q has %s, unlike its other numbers: say %s if that marks a missing value, or %s if it is a measurement",
+	return c.about(problem.MissingCode).Errorf("the column %q has %s, unlike its other numbers: say %s if that marks a missing value, or %s if it is a measurement",
 		c.Name, strings.Join(codes, " and "), declare(codes...), declare("NA"))
 }

@@ -2,13 +2,13 @@ package survey
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/table"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
@@ -54,10 +54,10 @@ func (p *Proposal) judgeNumbers(classes []string) {
 		remedy = "--label " + terminal.Quote(spec.Label) + " " + remedy
 	}
 	if measured && numbers > 2 && numbers <= mostLevels && !p.given.Classes {
-		p.Remarks = append(p.Remarks, fmt.Sprintf("each number in the column %q is a class of its own: %s joins them into ranges", spec.Label, remedy))
+		p.Remarks = append(p.Remarks, problem.ManyNumbers.Errorf("each number in the column %q is a class of its own: %s joins them into ranges", spec.Label, remedy))
 	}
 	if spec.Label != "" && numbers > mostLevels && (fractions || measured) {
-		p.OfClasses = fmt.Sprintf("the column %q of %s has %d different numbers, which look like measurements and not classes: declare the edges of a few ranges, as in %s; if they are classes, name each with --class",
+		p.OfClasses = problem.ManyNumbers.Errorf("the column %q of %s has %d different numbers, which look like measurements and not classes: declare the edges of a few ranges, as in %s; if they are classes, name each with --class",
 			spec.Label, spec.File, numbers, remedy)
 	}
 }

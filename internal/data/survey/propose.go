@@ -2,7 +2,6 @@
 package survey
 
 import (
-	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -16,6 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/table"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
@@ -28,8 +28,8 @@ type Proposal struct {
 	// remarks are worth reading, and questions are what only the owner can say: which of
 	// several readings is right, or whether names may be published. The layout is the
 	// likeliest.
-	Remarks, Questions []string
-	OfClasses          string // a question that declared classes answer
+	Remarks, Questions problem.Notes
+	OfClasses          error // a question that declared classes answer
 
 	Evidence Evidence // for Layout.Attributes
 
@@ -58,8 +58,8 @@ type Given struct {
 	Classes              bool // they are declared
 }
 
-func (p *Proposal) ask(format string, args ...any) {
-	p.Questions = append(p.Questions, fmt.Sprintf(format, args...))
+func (p *Proposal) ask(kind problem.Kind, format string, args ...any) {
+	p.Questions = append(p.Questions, kind.Errorf(format, args...))
 }
 
 // Propose is how a folder is likely meant of which something is known. The layout declares all
@@ -76,7 +76,8 @@ func Propose(dir string, known layout.Layout, given Given) (*Proposal, error) {
 	defer t.Close()
 	p, err := propose(t, known, given)
 	if err == nil && guessed && known.Archives != "" && len(p.Questions) > 0 {
-		p.Questions[len(p.Questions)-1] += "; beside --paths or --table say --archives " + known.Archives
+		last := &p.Questions[len(p.Questions)-1]
+		*last = fmt.Errorf("%w; beside --paths or --table say --archives %s", *last, known.Archives)
 	}
 	return p, err
 }
@@ -139,7 +140,7 @@ func propose(t datadir.Dir, known layout.Layout, given Given) (*Proposal, error)
 		return nil, err
 	}
 	if known.Paths != "" && known.Table != (layout.Table{}) {
-		return nil, errors.New("--paths takes the classes from the images' paths, and --table, --label, --image and --sheet are for a table: leave out one or the other")
+		return nil, problem.NoTable.New("--paths takes the classes from the images' paths, and --table, --label, --image and --sheet are for a table: leave out one or the other")
 	}
 	masks, doubtful := masksOf(all)
 	if p.declareNNUNet(all); p.Layout.Paths != "" {
@@ -159,7 +160,7 @@ func propose(t datadir.Dir, known layout.Layout, given Given) (*Proposal, error)
 			return p, err
 		}
 		if len(doubtful) > 0 && p.Layout.Table.File == "" && p.Layout.Paths == "" {
-			p.ask("%s may hold masks, or a class: say --ignore %s (data.ignore) for masks, or --paths 'CLASS/*' if each folder is a class", layout.Joined(layout.Quoted(doubtful)), terminal.Quote(doubtful[0]))
+			p.ask(problem.MaybeMasks, "%s may hold masks, or a class: say --ignore %s (data.ignore) for masks, or --paths 'CLASS/*' if each folder is a class", layout.Joined(layout.Quoted(doubtful)), terminal.Quote(doubtful[0]))
 		}
 	}
 	t.Ignore = p.Layout.Ignore
@@ -173,10 +174,10 @@ func propose(t datadir.Dir, known layout.Layout, given Given) (*Proposal, error)
 	}
 	p.nameUnused(t, unignored(t, all), known)
 	if masks = slices.DeleteFunc(slices.Clone(known.Ignore), func(pattern string) bool { return !namesMasks(pattern) }); len(masks) > 0 && p.Annotations == nil {
-		p.Remarks = append(p.Remarks, fmt.Sprintf("the masks in %s are set aside: the synthetic images will come without masks", layout.Joined(layout.Quoted(masks))))
+		p.Remarks = append(p.Remarks, problem.SetAside.Errorf("the masks in %s are set aside: the synthetic images will come without masks", layout.Joined(layout.Quoted(masks))))
 	}
 	if p.unknownNotes != "" && p.Questions == nil {
-		p.Remarks = append(p.Remarks, fmt.Sprintf("any boxes or outlines in files such as %s are set aside: %s", p.unknownNotes, ComeWithout))
+		p.Remarks = append(p.Remarks, problem.SetAside.Errorf("any boxes or outlines in files such as %s are set aside: %s", p.unknownNotes, ComeWithout))
 	}
 	p.Remarks = append(p.Remarks, withoutEffect(t, known)...)
 	return p, nil
@@ -207,7 +208,7 @@ func proposeClasses(t datadir.Dir, p *Proposal, all []datadir.File) error {
 		}
 	}
 	if len(images) == 0 {
-		return fmt.Errorf("%s holds no images of a known kind: %s", t.Where, inventory(all))
+		return problem.Damaged.Errorf("%s holds no images of a known kind: %s", t.Where, inventory(all))
 	}
 	s, tables := shapeOf(images), p.labelTables(tablesOf(all))
 	mounted, _ := t.FS.(archive.FS)
@@ -222,7 +223,7 @@ func proposeClasses(t datadir.Dir, p *Proposal, all []datadir.File) error {
 		return err
 	}
 	if p.Layout.Table != (layout.Table{}) {
-		return fmt.Errorf("--label, --image and --sheet are for a table that names the images, and %s has none: put one there, or leave them out if the folders are the classes", t.Where)
+		return problem.NoTable.Errorf("--label, --image and --sheet are for a table that names the images, and %s has none: put one there, or leave them out if the folders are the classes", t.Where)
 	}
 	if split.Train != "." {
 		p.Layout.Split = split
@@ -258,7 +259,7 @@ func mentionTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 		class, seen := classOf[folder]
 		same, taken := folderOf[f.Class]
 		if seen && class != f.Class || taken && same != folder {
-			p.ask("the folders are taken for the classes, and %s gives the images others in its column %q: if those are meant, say --table %s --image %s --label %s (data.table), and else --paths 'CLASS/*'",
+			p.ask(problem.UnclearTable, "the folders are taken for the classes, and %s gives the images others in its column %q: if those are meant, say --table %s --image %s --label %s (data.table), and else --paths 'CLASS/*'",
 				spec.File, spec.Label, terminal.Quote(spec.File), terminal.Quote(spec.Image), terminal.Quote(spec.Label))
 			return
 		}
@@ -334,7 +335,7 @@ func (p *Proposal) checkFolders(s shape) {
 	names := s.names()
 	if i := slices.IndexFunc(names, imagesFolder.MatchString); i >= 0 && len(names) > 1 && !slices.ContainsFunc(names, maskFolder.MatchString) {
 		other := names[(i+1)%len(names)]
-		p.ask("%q is called like no class, so that %q beside it may hold masks or copies: say --ignore %s (data.ignore), or --paths 'CLASS/*' if each folder is a class", names[i], other, terminal.Quote(other))
+		p.ask(problem.MaybeMasks, "%q is called like no class, so that %q beside it may hold masks or copies: say --ignore %s (data.ignore), or --paths 'CLASS/*' if each folder is a class", names[i], other, terminal.Quote(other))
 	}
 	if len(names) < 2 || p.given.UnitFolder != 1 && !ArePeople(names, len(s.images)) {
 		return
@@ -344,14 +345,14 @@ func (p *Proposal) checkFolders(s shape) {
 	if p.given.UnitFolder == 1 {
 		remedy = "--paths '*/*' (data.paths)"
 	}
-	p.ask("%d folders may be people and no classes, such as %q: the names of classes are published, and those of people must not be. If each is a person or an object of its own, say %s: all images are of one class then, and those of a folder belong together. If each is a class, say --paths 'CLASS/*'", len(names), names[0], remedy)
+	p.ask(problem.NamedPeople, "%d folders may be people and no classes, such as %q: the names of classes are published, and those of people must not be. If each is a person or an object of its own, say %s: all images are of one class then, and those of a folder belong together. If each is a class, say --paths 'CLASS/*'", len(names), names[0], remedy)
 }
 
 // AlikeClasses tells of classes that are likely one.
-func AlikeClasses(names []string) []string { return alike("class", "classes", names) }
+func AlikeClasses(names []string) problem.Notes { return alike("class", "classes", names) }
 
 // AlikeKinds is AlikeClasses for kinds of region.
-func AlikeKinds(names []string) []string { return alike("category", "categories", names) }
+func AlikeKinds(names []string) problem.Notes { return alike("category", "categories", names) }
 
 // Such signs set ER+ apart from ER-, and <5 from >5.
 var (
@@ -359,16 +360,16 @@ var (
 	innerHyphen    = regexp.MustCompile(`([\pL\d]) ?- ?([\pL\d])`)
 )
 
-func alike(singular, plural string, names []string) (remarks []string) {
+func alike(singular, plural string, names []string) (remarks problem.Notes) {
 	known := map[string]string{}
 	for _, name := range names {
 		key := table.Fold(name) + strings.Join(meaningfulSign.FindAllString(innerHyphen.ReplaceAllString(name, "$1$2"), -1), "")
 		if other, ok := known[key]; ok && table.Fold(name) != "" {
-			remarks = append(remarks, fmt.Sprintf("the %s %q and %q differ in capitals, spaces or signs only: if they are the same %s, give them one name", plural, other, name, singular))
+			remarks = append(remarks, problem.AlikeNames.Errorf("the %s %q and %q differ in capitals, spaces or signs only: if they are the same %s, give them one name", plural, other, name, singular))
 		}
 		known[key] = name
 		if strings.TrimSpace(name) != name {
-			remarks = append(remarks, fmt.Sprintf("the %s %q has a space around its name, which is likely a slip", singular, name))
+			remarks = append(remarks, problem.Aside.Errorf("the %s %q has a space around its name, which is likely a slip", singular, name))
 		}
 	}
 	return remarks
@@ -414,17 +415,17 @@ func proposePaths(t datadir.Dir, p *Proposal, s shape, all []datadir.File) error
 	switch {
 	case boxes != "" && p.Annotations == nil:
 		p.Layout.Paths = "**"
-		p.ask("each image has a file of notes, such as %s: likely a caption, or boxes around objects in another format than YOLO's or VOC's. Neither is read, and the synthetic images will come without them. To train on whole images of one class, say --paths '**' (data.paths)", boxes)
+		p.ask(problem.NoClassFolders, "each image has a file of notes, such as %s: likely a caption, or boxes around objects in another format than YOLO's or VOC's. Neither is read, and the synthetic images will come without them. To train on whole images of one class, say --paths '**' (data.paths)", boxes)
 	case s.deepest == 0:
 		return looseImages(t, s, all, p.Layout.Split.Train)
 	case s.deepest == 1 && len(names) == 1: // one class, unless the files' names tell more
 		p.Layout.Ignore = append(p.Layout.Ignore, notesOf(all)...)
 		if pattern, classes := likelyBeginnings(s.images); pattern != "" && s.generic() {
-			p.ask("the images' names may begin with their classes (%s): say --paths '*/%s' (data.paths) if they do, or --paths '*/*' if all images are of one class", layout.Joined(layout.Quoted(classes)), pattern)
+			p.ask(problem.NoClassFolders, "the images' names may begin with their classes (%s): say --paths '*/%s' (data.paths) if they do, or --paths '*/*' if all images are of one class", layout.Joined(layout.Quoted(classes)), pattern)
 		}
 		return orderClasses(t, p)
 	case s.deepest == 1:
-		return fmt.Errorf("%s has images in %s, which are parts of a collection and no classes, and no table beside them gives each image a class: put the images into a folder for each class, or beside them a table with the columns image and label", t.Where, layout.Joined(layout.Quoted(names)))
+		return problem.NoClassFolders.Errorf("%s has images in %s, which are parts of a collection and no classes, and no table beside them gives each image a class: put the images into a folder for each class, or beside them a table with the columns image and label", t.Where, layout.Joined(layout.Quoted(names)))
 	case len(names) == 1 && s.depths[0] == 0:
 		if _, mounted := t.FS.(archive.FS); !mounted && p.Layout.Split.Train == "" && p.Questions == nil && !p.annotatedOutside(names[0]) {
 			p.Within = names[0]
@@ -455,13 +456,13 @@ func proposePaths(t datadir.Dir, p *Proposal, s shape, all []datadir.File) error
 func looseImages(t datadir.Dir, s shape, all []datadir.File, root string) error {
 	i := slices.IndexFunc(s.images, func(at string) bool { return codec.FormatOf(t, path.Join(root, at)) != nil })
 	if i < 0 {
-		return fmt.Errorf("%s holds no images of a known kind: %s", t.Where, inventory(all))
+		return problem.Damaged.Errorf("%s holds no images of a known kind: %s", t.Where, inventory(all))
 	}
 	remedy := "put them into DIR/CLASS, into one folder if they are all of one class (or say --paths '*'), or put a table with the columns image and label beside them"
 	if pattern, classes := likelyBeginnings(s.images); pattern != "" {
 		remedy = fmt.Sprintf("if their names begin with the class (%s), say --paths '%s' (data.paths); else %s", layout.Joined(layout.Quoted(classes)), pattern, remedy)
 	}
-	return fmt.Errorf("%s holds images, such as %s, %s, but no folder for each class: %s", t.Where, s.images[i], codec.FormatOf(t, path.Join(root, s.images[i])).Name, remedy)
+	return problem.NoClassFolders.Errorf("%s holds images, such as %s, %s, but no folder for each class: %s", t.Where, s.images[i], codec.FormatOf(t, path.Join(root, s.images[i])).Name, remedy)
 }
 
 // likelyBeginnings is the pattern of files whose names may begin with a class, and the classes.
@@ -545,7 +546,7 @@ func nested(t datadir.Dir, p *Proposal, s shape) error {
 	if p.given.UnitFolder == 0 || !outerUnits && !secondUnits {
 		another = fmt.Sprintf("; another way is '%s'", other(p.Layout.Paths))
 	}
-	p.ask("folders within folders, such as %s: say which are the classes, whose names are published, likely with --paths '%s'%s%s (data.paths)%s", path.Dir(s.images[0]), p.Layout.Paths, units, another, ofUnits)
+	p.ask(problem.NoClassFolders, "folders within folders, such as %s: say which are the classes, whose names are published, likely with --paths '%s'%s%s (data.paths)%s", path.Dir(s.images[0]), p.Layout.Paths, units, another, ofUnits)
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -55,13 +56,13 @@ func reading(t *testing.T, files fstest.MapFS) string {
 	for i, name := range l.Classes {
 		fmt.Fprintf(&b, "%s %d\n", name, counts[i])
 	}
-	if p.OfClasses != "" {
-		p.Questions = append(p.Questions, "--class")
+	if p.OfClasses != nil {
+		p.Questions = append(p.Questions, errors.New("--class"))
 	}
-	for _, question := range p.Questions {
+	for _, question := range p.Questions.Texts() {
 		fmt.Fprintf(&b, "asks for %s\n", settles.FindString(question))
 	}
-	for _, remark := range append(p.Remarks, AlikeClasses(l.Classes)...) {
+	for _, remark := range append(p.Remarks, AlikeClasses(l.Classes)...).Texts() {
 		fmt.Fprintf(&b, "says: %s\n", remark)
 	}
 	return b.String()

@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/data/archive"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/table"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
@@ -92,7 +93,7 @@ func proposeTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 	switch len(sensible) {
 	case 0:
 		if notes != nil {
-			return false, fmt.Errorf("%s has no folder for each class, and no table that gives the images classes: %s%s", t.Where, strings.Join(notes, "; "), s.adviceOnTables())
+			return false, problem.NoClassFolders.Errorf("%s has no folder for each class, and no table that gives the images classes: %s%s", t.Where, strings.Join(notes, "; "), s.adviceOnTables())
 		}
 		return false, nil
 	case 1:
@@ -101,13 +102,13 @@ func proposeTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 		for _, one := range sensible {
 			files = append(files, one.Layout.Table.File)
 		}
-		p.ask("%s may give the images their classes: say with --table (data.table.file) which", layout.Joined(files))
+		p.ask(problem.UnclearTable, "%s may give the images their classes: say with --table (data.table.file) which", layout.Joined(files))
 	}
 	one := sensible[0]
 	p.Layout.Table, p.Layout.Split, p.Classes = one.Layout.Table, one.Layout.Split, one.Classes
 	p.Questions, p.Remarks = append(p.Questions, one.Questions...), append(p.Remarks, one.Remarks...)
 	if sheet := s.known.Table.Sheet; sheet != "" && one.isText {
-		p.ask("--sheet is for a workbook, which %s is not: leave it out", p.Layout.Table.File)
+		p.ask(problem.NoEffect("sheet"), "--sheet is for a workbook, which %s is not: leave it out", p.Layout.Table.File)
 	}
 	s.findTestTables(p)
 	s.askAboutFolders(p)
@@ -200,7 +201,7 @@ func (s tableSurvey) try(file string) (p *Proposal, note string) {
 			}
 		}
 		if len(sensible) > 1 {
-			p.ask("the sheets %s of %s may give the images their classes: say with --sheet (data.table.sheet) which", layout.Joined(layout.Quoted(sensible)), file)
+			p.ask(problem.UnclearTable, "the sheets %s of %s may give the images their classes: say with --sheet (data.table.sheet) which", layout.Joined(layout.Quoted(sensible)), file)
 		}
 		if p != nil {
 			byRow := p.Layout.Split
@@ -339,10 +340,10 @@ func (s tableSurvey) askAboutFolders(p *Proposal) {
 		sets[shardNumber.ReplaceAllString(path.Join(names...), "")] = true
 	}
 	if doubtful != "" {
-		p.ask("%q is trained on, though it is called like held-out images: say --test %s (data.split.test) to hold it out, or --train %s if all is right", doubtful, terminal.Quote(doubtful), terminal.Quote(p.Layout.Split.Train))
+		p.ask(problem.UnclearSplit, "%q is trained on, though it is called like held-out images: say --test %s (data.split.test) to hold it out, or --train %s if all is right", doubtful, terminal.Quote(doubtful), terminal.Quote(p.Layout.Split.Train))
 	}
 	if s.known.Archives == archive.Folders && s.hasTrain && len(sets) > 1 {
-		p.ask("the archives are of several parts, %s, and all are trained on: say --train . if that is right, or leave some out with --ignore 'NAME*' (data.ignore)", layout.Joined(layout.Quoted(slices.Sorted(maps.Keys(sets)))))
+		p.ask(problem.UnclearSplit, "the archives are of several parts, %s, and all are trained on: say --train . if that is right, or leave some out with --ignore 'NAME*' (data.ignore)", layout.Joined(layout.Quoted(slices.Sorted(maps.Keys(sets)))))
 	}
 }
 
@@ -396,7 +397,7 @@ func (s tableSurvey) settle(p *Proposal) {
 		}
 	}
 	if i := slices.IndexFunc(best.Classes, table.Missing); i >= 0 && len(best.Classes) > 1 {
-		p.OfClasses = fmt.Sprintf("%s has %q in its column %q, as programs write a missing label, so it is taken for no class: name each class with --class NAME, and data.unusable: leave_out leaves the other images out",
+		p.OfClasses = problem.MissingClass.Errorf("%s has %q in its column %q, as programs write a missing label, so it is taken for no class: name each class with --class NAME, and data.unusable: leave_out leaves the other images out",
 			y.Table.File, best.Classes[i], y.Table.Label)
 		best.Classes = slices.DeleteFunc(best.Classes, table.Missing)
 		p.Classes = best.Classes

@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/data/archive"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 )
 
 // A run without the regions that a folder has would spend the budget all the same. So each file that
@@ -159,12 +160,12 @@ func (p *Proposal) askAboutUnread(t datadir.Dir, all []datadir.File, files []str
 	allFlawless := !slices.ContainsFunc(p.Images, func(image string) bool { return !flawless.MatchString(path.Base(path.Dir(image))) })
 	switch stops := !p.given.Annotations.None && !allFlawless; {
 	case stops && damage != "":
-		p.ask("%s; %s", damage, DoWithout)
+		p.ask(problem.BadAnnotations, "%s; %s", damage, DoWithout)
 	case stops && unread != nil:
-		p.ask("there are annotations that cannot be read or name no image, such as %s: save them as masks, COCO, YOLO, VOC or a table of boxes (docs/labels.md#masks-and-boxes) that are called as the images are, "+
+		p.ask(problem.UnreadAnnotations, "there are annotations that cannot be read or name no image, such as %s: save them as masks, COCO, YOLO, VOC or a table of boxes (docs/labels.md#masks-and-boxes) that are called as the images are, "+
 			"or say where they lie with --annotations, and the columns of a table with --box-columns; %s", unread[0], DoWithout)
 	case unread != nil:
-		p.Remarks = append(p.Remarks, fmt.Sprintf("annotations such as %s, are set aside: %s", unread[0], ComeWithout))
+		p.Remarks = append(p.Remarks, problem.SetAside.Errorf("annotations such as %s, are set aside: %s", unread[0], ComeWithout))
 	default:
 		p.unknownNotes = besideEach(all)
 		if i := slices.IndexFunc(sample(files, 20), func(file string) bool {
@@ -184,9 +185,9 @@ func (p *Proposal) accountFor(t datadir.Dir, found []*pairing, files []string) {
 			c := other.covered[image]
 			return best.covered[image] == nil && c != nil && (c.categories != nil || !annotation.Shared(other.spec.Format))
 		}); i >= 0 && given.Missing == "" {
-			p.ask("%s has an annotation in %s, and none among the %s. A run reads one format: convert them to one, or name its folder or file with --annotations", p.Images[i], other.covered[p.Images[i]].files[0], best.spec.Line())
+			p.ask(problem.RivalAnnotations, "%s has an annotation in %s, and none among the %s. A run reads one format: convert them to one, or name its folder or file with --annotations", p.Images[i], other.covered[p.Images[i]].files[0], best.spec.Line())
 		} else {
-			p.Remarks = append(p.Remarks, fmt.Sprintf("not used: other annotations, such as %s; --annotations with their folder or file reads them instead", example))
+			p.Remarks = append(p.Remarks, problem.Unused.Errorf("not used: other annotations, such as %s; --annotations with their folder or file reads them instead", example))
 		}
 	}
 	files = slices.DeleteFunc(files, func(file string) bool {
@@ -201,18 +202,18 @@ func (p *Proposal) accountFor(t datadir.Dir, found []*pairing, files []string) {
 	})
 	switch {
 	case best.damage != "":
-		p.ask("%s; if that file is not needed, name it with --ignore", best.damage)
+		p.ask(problem.BadAnnotations, "%s; if that file is not needed, name it with --ignore", best.damage)
 	case p.statedFormat != "" && best.spec.Format == annotation.Table:
-		p.ask("%s", p.statedFormat)
+		p.ask(problem.BoxColumns, "%s", p.statedFormat)
 	case best.rivals[0] != "" && !(slices.Contains(given.Places, best.rivals[0]) && slices.Contains(given.Places, best.rivals[1])) && !slices.ContainsFunc(given.Places, isPair):
-		p.ask("%s and %s mark the same category in the same images: name the right one with --annotations, or each with its own if they are to be read together", best.rivals[0], best.rivals[1])
+		p.ask(problem.RivalAnnotations, "%s and %s mark the same category in the same images: name the right one with --annotations, or each with its own if they are to be read together", best.rivals[0], best.rivals[1])
 	case given.Places != nil:
 	case own != "":
-		p.ask("an image has masks in several folders, such as %s and %s, and a run reads one: name it with --annotations, or join each image's masks into one file, with a value for each category", own, other)
+		p.ask(problem.RivalAnnotations, "an image has masks in several folders, such as %s and %s, and a run reads one: name it with --annotations, or join each image's masks into one file, with a value for each category", own, other)
 	case i >= 0 && annotation.Shared(best.spec.Format):
-		p.ask("%s is not read beside %s, since it has another form or names no image: correct that, or name the right file with --annotations", p.Unread[i].File, best.spec.Line())
+		p.ask(problem.RivalAnnotations, "%s is not read beside %s, since it has another form or names no image: correct that, or name the right file with --annotations", p.Unread[i].File, best.spec.Line())
 	case i >= 0:
-		p.ask("%s is not read beside %s, since a run reads one place for an image: name the right one with --annotations, or join each image's annotations into one file", p.Unread[i].File, best.spec.Line())
+		p.ask(problem.RivalAnnotations, "%s is not read beside %s, since a run reads one place for an image: name the right one with --annotations, or join each image's annotations into one file", p.Unread[i].File, best.spec.Line())
 	}
 }
 

@@ -64,7 +64,7 @@ func (u unusedFiles) folderList(heldOut bool) (first, list string) {
 }
 
 // remarks name the loose images, the archives and what more is given.
-func (u unusedFiles) remarks(more ...string) []string {
+func (u unusedFiles) remarks(more ...string) problem.Notes {
 	if n := len(u.loose); n > 0 {
 		more = append(more, fmt.Sprintf("%s outside the folders that are read, such as %s", terminal.Count(n, "file"), u.loose[0]))
 	}
@@ -72,7 +72,7 @@ func (u unusedFiles) remarks(more ...string) []string {
 	if len(more) == 0 {
 		return nil
 	}
-	return []string{"not used: " + strings.Join(more, "; ")}
+	return problem.Notes{problem.Unused.New("not used: " + strings.Join(more, "; "))}
 }
 
 // nameUnused names all that the proposal does not read. It asks where that may be images to train
@@ -81,7 +81,7 @@ func (p *Proposal) nameUnused(t datadir.Dir, all []datadir.File, known layout.La
 	u := unusedOf(p.Layout, all)
 	first, folders := u.folderList(false)
 	if folders != "" && known.Split.Train == "" {
-		p.ask("only %q is trained on, and not %s: say --ignore %s (data.ignore) if that is right, or with --train (data.split.train) which folder is meant; --train . with --paths reads several",
+		p.ask(problem.UnclearSplit, "only %q is trained on, and not %s: say --ignore %s (data.ignore) if that is right, or with --train (data.split.train) which folder is meant; --train . with --paths reads several",
 			p.Layout.Split.Train, folders, terminal.Quote(path.Base(first)))
 		folders = ""
 	}
@@ -93,22 +93,22 @@ func (p *Proposal) nameUnused(t datadir.Dir, all []datadir.File, known layout.La
 		return file == path.Clean(p.given.UnitFile) || p.annotated != nil && p.annotated.claimed[file]
 	})
 	if len(u.tables) > 0 && len(p.Classes) == 1 && p.Layout.Table.File == "" && len(p.Questions) == 0 {
-		p.ask("all images are of the one class %q, and no labels were understood in %s: save them as a table with the columns image and label, or say --paths '*/*' (data.paths) if there is one class%s",
+		p.ask(problem.NoClassFolders, "all images are of the one class %q, and no labels were understood in %s: save them as a table with the columns image and label, or say --paths '*/*' (data.paths) if there is one class%s",
 			p.Classes[0], layout.Joined(u.tables), map[bool]string{true: "; either way, " + ComeWithout}[p.unknownNotes != ""])
 		u.tables = nil
 	}
 	_, heldOut := u.folderList(true)
 	p.Remarks = append(p.Remarks, u.remarks(folders, heldOut, layout.Joined(u.tables))...)
 	if mounted, ok := t.FS.(archive.FS); ok && mounted.Recoded != "" {
-		p.Remarks = append(p.Remarks, fmt.Sprintf("names in a zip file are not UTF-8, and are read in code page 850, such as %s: if that looks wrong, unpack the archive", mounted.Recoded))
+		p.Remarks = append(p.Remarks, problem.Aside.Errorf("names in a zip file are not UTF-8, and are read in code page 850, such as %s: if that looks wrong, unpack the archive", mounted.Recoded))
 	}
 }
 
 // withoutEffect names what the owner has said of files that are not there.
-func withoutEffect(t datadir.Dir, known layout.Layout) (remarks []string) {
+func withoutEffect(t datadir.Dir, known layout.Layout) (remarks problem.Notes) {
 	if mounted, ok := t.FS.(archive.FS); ok { // it does not hold what is ignored
 		if known.Archives != "" && len(mounted.Archives) == 0 {
-			return []string{"--archives has no effect, since there is no archive"}
+			return problem.Notes{problem.NoEffect("archives").New("--archives has no effect, since there is no archive")}
 		}
 		return nil
 	}
@@ -120,7 +120,7 @@ func withoutEffect(t datadir.Dir, known layout.Layout) (remarks []string) {
 	for _, pattern := range known.Ignore {
 		t.Ignore = []string{pattern}
 		if _, err := fs.Stat(t, pattern); err != nil && !slices.ContainsFunc(all, func(f datadir.File) bool { return slices.ContainsFunc(strings.Split(f.Path, "/"), t.Ignores) }) {
-			remarks = append(remarks, fmt.Sprintf("--ignore %s has no effect, since no file or folder is called so", terminal.Quote(pattern)))
+			remarks = append(remarks, problem.NoEffect("ignore").Errorf("--ignore %s has no effect, since no file or folder is called so", terminal.Quote(pattern)))
 		}
 	}
 	return remarks
@@ -138,7 +138,7 @@ func Unused(y layout.Layout, dir string) (remarks []string) {
 	y.Split = layout.SplitOf(t, y, slices.DeleteFunc(slices.Clone(all), func(f datadir.File) bool { return !datadir.MayBeImage(f.Path) }))
 	u := unusedOf(y, all)
 	_, folders := u.folderList(false)
-	remarks = u.remarks(folders)
+	remarks = u.remarks(folders).Texts()
 	if y.Table.File == "" || y.Split.TestColumn != "" {
 		return remarks
 	}

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/format/plaintext"
 )
 
@@ -72,6 +73,9 @@ func (e *Error) Error() string {
 	}
 	return fmt.Sprintf("line %d: %s", e.Line, e.Problem)
 }
+
+// Kind returns what programs are told.
+func (*Error) Kind() problem.Kind { return problem.BadTable }
 
 // MaxBytes bounds a table, packed or not.
 const MaxBytes = 1 << 30

@@ -82,3 +82,24 @@ func (u usage) Unwrap() error { return u.error }
 
 // Usage puts ErrUsage into the error's chain.
 func Usage(err error) error { return usage{err} }
+
+type public struct{ error }
+
+func (p public) Unwrap() error { return p.error }
+
+// Public declares that an error's text tells nothing of private images. It returns nil for nil.
+func Public(err error) error {
+	if err == nil {
+		return nil
+	}
+	return public{err}
+}
+
+// IsPublic reports whether an error comes from Public, and no text has been added to it since.
+func IsPublic(err error) bool {
+	if u, ok := err.(usage); ok {
+		return IsPublic(u.error)
+	}
+	_, ok := err.(public)
+	return ok
+}

@@ -65,7 +65,7 @@ var layers = map[string][]string{
 	"internal/network/outbound":  {"internal/storage/disk"},
 	"internal/network/hub":       {"internal/network/outbound", "internal/safetensors", "internal/process/buildinfo", "internal/storage/disk"},
 	"internal/config":            {"internal/format/plaintext", "internal/attributes", "internal/regions"},
-	"internal/attributes":        {},
+	"internal/attributes":        {"internal/data/problem"},
 	"internal/regions":           {},
 	"internal/network/admin":     {"internal/process/safeguard"}, // numbers, sentences and stacks; not of what
 	"internal/display/owner":     {"internal/display/terminal", "internal/storage/disk"},

@@ -18,7 +18,7 @@ var allowedCalls = map[string]string{
 	`cmd/dploda: defaultInvitations.write(&b, f.Folder, f.Address.String(), f.Link)`:                                                                "tokens, to a terminal only: TestMachinesJoinByInvitation",
 	`cmd/dploda: i.write(cmd.OutOrStdout(), folder, address, link)`:                                                                                 "tokens, which were asked for",
 
-	`cmd/dploda: lines.write(problemEvent{"problem", p.Check, p.Summary(), flags})`: "the kind of a problem and its remedy, which name nobody",
+	`cmd/dploda: (&jsonLines{out: os.Stderr}).write(event)`: "the kind of a problem and its remedy, which name nobody, or how the command ended",
 
 	// Several sites.
 	`cmd/dploda: (&jsonLines{cmd.ErrOrStderr()}).write(map[string]string{"event": "invitation", "text": f.invitation.Token()})`: "the invitation, which was asked for",

@@ -1,13 +1,13 @@
 package draft
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/data/annotation"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
@@ -32,19 +32,19 @@ func (d *draft) leaveOutAnnotations() error {
 		why = "--method loda draws none"
 	}
 	if d.Known.Annotations.Asked() {
-		return terminal.Usage(errors.New("the flags for masks and boxes cannot apply, since " + why + ": leave out one or the other"))
+		return terminal.Usage(problem.NotDrawn.New("the flags for masks and boxes cannot apply, since " + why + ": leave out one or the other"))
 	}
-	d.notes = append(d.notes, fmt.Sprintf("%s are set aside, since %s: the synthetic images will come without masks or boxes", d.found.Annotations.Line(), why))
+	d.notes = append(d.notes, problem.SetAside.Errorf("%s are set aside, since %s: the synthetic images will come without masks or boxes", d.found.Annotations.Line(), why))
 	d.found = new(*d.found)
 	d.found.Annotations = nil
 	return nil
 }
 
-// askOfPlaces returns a question where a place serves only a few units, or they are more than a train, a test and a validation part need; else "".
-func (d *draft) askOfPlaces() string {
+// askOfPlaces returns a question where a place serves only a few units, or they are more than a train, a test and a validation part need; else nil.
+func (d *draft) askOfPlaces() error {
 	a, given := d.found.Annotations, d.Known.Annotations.Places
 	if a == nil || slices.ContainsFunc(given, func(place string) bool { return strings.Contains(place, "=") }) {
-		return ""
+		return nil
 	}
 	var places []string
 	rare := false
@@ -55,16 +55,16 @@ func (d *draft) askOfPlaces() string {
 		}
 	}
 	if len(places) <= 3 && !rare {
-		return ""
+		return nil
 	}
-	return "the places of the annotations are published, and these are many or serve few units, so they may be called after people. Put the annotations into one folder or file or, if anybody may know the names, say " + strings.Join(places, " ")
+	return problem.RarePlaces.New("the places of the annotations are published, and these are many or serve few units, so they may be called after people. Put the annotations into one folder or file or, if anybody may know the names, say " + strings.Join(places, " "))
 }
 
-// askOfKinds returns a question about names of kinds that may identify people, or "".
-func (d *draft) askOfKinds() string {
+// askOfKinds returns a question about names of kinds that may identify people, or nil.
+func (d *draft) askOfKinds() error {
 	a := d.found.Annotations
 	if a == nil || d.Known.Annotations.Kinds != nil {
-		return ""
+		return nil
 	}
 	var odd []string
 	few := maxFew
@@ -77,8 +77,8 @@ func (d *draft) askOfKinds() string {
 		}
 	}
 	if odd == nil {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("the categories are published, and these are rare or long, so they may tell of one person: %s. Name each category that anybody may know with --kind NAME, or join some with --kind NAME=A,B; the others count as background. All are: %s",
+	return problem.RareCategory.Errorf("the categories are published, and these are rare or long, so they may tell of one person: %s. Name each category that anybody may know with --kind NAME, or join some with --kind NAME=A,B; the others count as background. All are: %s",
 		strings.Join(odd, ", "), strings.Join(a.Kinds, ", "))
 }

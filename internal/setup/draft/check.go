@@ -2,23 +2,24 @@ package draft
 
 import (
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/setup/preflight"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // check opens the images as the run will, writes their contact sheet and applies the run's check.
 // It returns notes for the owner.
-func (d *draft) check(spec *config.RunSpec) (notes []string, err error) {
+func (d *draft) check(spec *config.RunSpec) (notes problem.Notes, err error) {
 	data, err := d.open(spec)
 	if err != nil {
 		return nil, err
@@ -29,7 +30,7 @@ func (d *draft) check(spec *config.RunSpec) (notes []string, err error) {
 	}
 	notes, d.found.People, err = data.Advise()
 	if refusal := new(owner.Error); errors.As(err, &refusal) {
-		refusal.Detail = strings.Join(append([]string{refusal.Detail}, look...), "\n")
+		refusal.Detail = strings.Join(append([]string{refusal.Detail}, look.Texts()...), "\n")
 		return nil, refusal
 	}
 	notes = append(notes, data.Units.OtherRemarks()...)
@@ -37,12 +38,16 @@ func (d *draft) check(spec *config.RunSpec) (notes []string, err error) {
 	if err != nil {
 		return append(notes, look...), nil // the forecast says why there is no such run
 	}
-	if _, sentence := data.JudgeSmallestClass(r); sentence != "" && !d.Proposal {
-		notes = append(notes, sentence)
+	if verdict, sentence := data.JudgeSmallestClass(r); sentence != "" && !d.Proposal {
+		kind := problem.Aside
+		if verdict == forecast.Noisy {
+			kind = problem.NoisyClass
+		}
+		notes = append(notes, kind.New(sentence))
 	}
 	data.Plan = r
 	if p := data.Noise(); p != nil && !d.Proposal { // writing a config spends nothing, and plan needs one
-		notes = append(notes, fmt.Sprintf("a run will stop, since %s; --skip-checks %s overrules this", p.Detail(), p.Check))
+		notes = append(notes, problem.WillBeNoise.Errorf("a run will stop, since %s; --skip-checks %s overrules this", p.Detail(), p.Check))
 	}
 	return append(notes, look...), data.CheckCapacity(r)
 }
@@ -60,12 +65,12 @@ func (d *draft) open(spec *config.RunSpec) (data preflight.Data, err error) {
 }
 
 // writeSheet returns the notes that say what the contact sheet shows and, if one is wanted, where it is.
-func (d *draft) writeSheet(data preflight.Data) (notes []string, _ error) {
+func (d *draft) writeSheet(data preflight.Data) (notes problem.Notes, _ error) {
 	shows, fill := "real images of each class as the run will see them", d.aboutFill()
 	if data.Config.Annotations != nil {
-		notes, shows = []string{preflight.DrawnShapes}, "real images as the run will see them, with their regions outlined"
+		notes, shows = problem.Notes{problem.Aside.New(preflight.DrawnShapes)}, "real images as the run will see them, with their regions outlined"
 	}
-	if fill != "" {
+	if fill != nil {
 		notes, shows = append(notes, fill), shows+", and what --fill cuts off"
 	}
 	if d.ContactSheet == "" {
@@ -76,7 +81,7 @@ func (d *draft) writeSheet(data preflight.Data) (notes []string, _ error) {
 		path = folder + "." + name // a run would take it for data, but skips hidden files
 	}
 	sheet := data.ContactSheet()
-	if fill != "" {
+	if fill != nil {
 		cuts, err := data.FillPanel()
 		if err != nil {
 			return nil, err
@@ -84,7 +89,7 @@ func (d *draft) writeSheet(data preflight.Data) (notes []string, _ error) {
 		sheet.Panels = append(sheet.Panels, cuts)
 	}
 	path, err := sheet.WritePrivate(path)
-	return append(notes, fmt.Sprintf("Look at the contact sheet %s: it shows %s.", terminal.Quote(path), shows)), err
+	return append(notes, problem.Aside.Errorf("Look at the contact sheet %s: it shows %s.", terminal.Quote(path), shows)), err
 }
 
 // liesIn reports whether the folder inner is outer or below it.

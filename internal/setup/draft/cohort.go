@@ -8,6 +8,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/setup/cohort"
@@ -43,7 +44,9 @@ func (d *draft) chooseCohort() error {
 		return terminal.Usage(s.err)
 	}
 	d.cohort = *s.choice
-	d.notes = append(d.notes, d.cohort.Notes...)
+	for _, note := range d.cohort.Notes {
+		d.notes = append(d.notes, problem.Aside.New(note))
+	}
 	if d.cohort.Images == nil {
 		return nil
 	}

@@ -3,6 +3,7 @@ package draft
 import (
 	"cmp"
 	_ "embed"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"regexp"
@@ -13,6 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/storage/disk"
@@ -71,7 +73,7 @@ func surveyData(dir string, o Options) (*draft, error) {
 	}
 	margins, ok := config.Margins(o.CropMargins).Percent()
 	if !ok {
-		return nil, terminal.Usage(fmt.Errorf("--crop-margins %s, unlike %q", config.MarginsForm, o.CropMargins))
+		return nil, terminal.Usage(terminal.Public(fmt.Errorf("--crop-margins %s, unlike %q", config.MarginsForm, o.CropMargins)))
 	}
 	crop := func(height, width *int) {
 		box := dataset.Transform{CropMargins: margins}.WithinMargins(*height, *width)
@@ -128,32 +130,32 @@ func (d *draft) ask() error {
 		questions = slices.Concat(questions, a.Questions)
 	}
 	if len(questions) > 0 {
-		return terminal.Usage(fmt.Errorf("%s: %s", d.found.Folder, strings.Join(questions, "\n")))
+		return terminal.Usage(fmt.Errorf("%s: %w", d.found.Folder, errors.Join(questions...)))
 	}
 	if d.Public {
 		return nil
 	}
 	if names := d.namesToIgnore(); len(names) > 0 {
-		return terminal.Usage(fmt.Errorf("%s has folders without images, which the config would name for all to read so that they are left out: %s. Move them away or, where anybody may know the name, say --ignore NAME",
+		return terminal.Usage(problem.NamedFolders.Errorf("%s has folders without images, which the config would name for all to read so that they are left out: %s. Move them away or, where anybody may know the name, say --ignore NAME",
 			d.found.Folder, strings.Join(names, ", ")))
 	}
 	questions = d.found.RareLabels(d.units, maxFew, d.unitName())
-	for _, q := range []string{d.askOfClasses(), d.askOfKinds(), d.askOfPlaces()} {
-		if q != "" {
+	for _, q := range []error{d.askOfClasses(), d.askOfKinds(), d.askOfPlaces()} {
+		if q != nil {
 			questions = append(questions, q)
 		}
 	}
-	undecided := slices.Compact(d.undecided)
+	undecided := slices.CompactFunc(d.undecided, func(a, b error) bool { return a.Error() == b.Error() })
 	if a := d.found.Annotations; a != nil {
 		undecided = slices.Concat(undecided, a.Undecided)
 	}
 	for _, q := range undecided {
-		questions = append(questions, fmt.Sprintf("settings are published without noise, and a few %ss decide %s", d.unitName(), q))
+		questions = append(questions, fmt.Errorf("settings are published without noise, and a few %ss decide %w", d.unitName(), q))
 	}
 	if questions == nil {
 		return nil
 	}
-	return terminal.Usage(fmt.Errorf("%s: %s", d.found.Folder, strings.Join(questions, "\n")))
+	return terminal.Usage(fmt.Errorf("%s: %w", d.found.Folder, errors.Join(questions...)))
 }
 
 // namesToIgnore are the names of folders that the config would hold though nobody gave them, but for
@@ -186,21 +188,20 @@ func (d *draft) unitName() string {
 }
 
 // problems are for the owner alone.
-func (d *draft) problems() []string {
-	var all []string
+func (d *draft) problems() (all problem.Notes) {
 	for _, p := range d.found.Problems() {
 		// What the draft has settled is no problem any more.
-		if len(d.found.Sizes) > 1 && strings.Contains(p, "different sizes") || len(d.found.Channels) > 1 && strings.Contains(p, "some RGB") ||
-			d.transform.Upright && strings.Contains(p, "data.transform.upright") || d.transform.Window != "" && strings.Contains(p, "8 bits a channel") || d.transform.Background != "" && strings.Contains(p, "transparent pixels") {
+		if problem.MixedSizes.In(p) || problem.MixedColours.In(p) ||
+			d.transform.Upright && problem.Lying.In(p) || d.transform.Window != "" && problem.Deep.In(p) || d.transform.Background != "" && problem.Transparent.In(p) {
 			continue
 		}
 		all = append(all, p)
 	}
 	if n := cmp.Or(d.cohort.Units, len(d.units)); 2*n < d.nominal || n > 2*d.nominal {
-		all = append(all, fmt.Sprintf("there are %s, and %d are declared: ε stays right, but steps, noise and all advice are for that many; give a nearer number with --nominal-size", terminal.Count(n, d.unitName()), d.nominal))
+		all = append(all, problem.NominalIsOff.Errorf("there are %s, and %d are declared: ε stays right, but steps, noise and all advice are for that many; give a nearer number with --nominal-size", terminal.Count(n, d.unitName()), d.nominal))
 	}
 	if d.Public && d.found.TestImages == 0 {
-		all = append(all, "there is no held-out split: a run on public images scores its classifiers on one, so add test images, or leave out --public")
+		all = append(all, problem.Aside.New("there is no held-out split: a run on public images scores its classifiers on one, so add test images, or leave out --public"))
 	}
 	return all
 }
@@ -244,6 +245,15 @@ func (d *Draft) Owner() string {
 		fmt.Fprintf(&b, "  %s\n", p)
 	}
 	return terminal.Harmless(b.String())
+}
+
+// Kinds returns what anybody may know of the problems that Owner tells of.
+func (d *Draft) Kinds() []problem.Kind {
+	var all []error
+	for _, u := range d.Found.Unreadable {
+		all = append(all, u.Err())
+	}
+	return problem.KindsOf(append(all, d.Problems...)...)
 }
 
 // maxListed is how many sizes and files are printed.

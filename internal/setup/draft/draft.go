@@ -18,6 +18,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/pretraining/denoise"
@@ -95,7 +96,7 @@ type Draft struct {
 	Spec    *config.RunSpec
 	// Found and Problems are for the owner of the images alone.
 	Found    *dataset.Found
-	Problems []string
+	Problems problem.Notes
 
 	Image    [3]int // of the run; zero if unknown
 	BaseName string // as Options has it
@@ -126,10 +127,10 @@ type draft struct {
 	// nominal is public; all settings follow from it and never from the counts.
 	nominal    int
 	transform  config.Transform
-	undecided  []string        // the settings that a few units decide
+	undecided  problem.Notes   // the settings that a few units decide
 	settings   config.RunSpec  // the sections that recommend fills in
 	tuned      *config.RunSpec // what Tune gives these sections; the config writes where settings differs
-	notes      []string        // for the owner
+	notes      problem.Notes   // for the owner
 	box        [2]int
 	sites      *config.Sites // nil until a joint run is settled
 	jointScore *config.Score // of a joint run whose sites share it
@@ -137,32 +138,40 @@ type draft struct {
 	search     *cohortSearch
 }
 
-// New surveys a folder and writes a config for it.
-func New(ctx context.Context, dir string, o Options) (*Draft, error) {
+// check refuses the options that are wrong for any images.
+func (o Options) check() error {
 	if !(o.Epsilon > 0 && o.Epsilon <= 1000) {
-		return nil, terminal.Usage(fmt.Errorf("--epsilon must be more than 0 and at most 1000, not %v", o.Epsilon))
+		return fmt.Errorf("--epsilon must be more than 0 and at most 1000, not %v", o.Epsilon)
 	}
 	if !(o.Hours >= 0 && o.Hours <= 1e5) {
-		return nil, terminal.Usage(fmt.Errorf("--hours must lie from 0 to 100,000, not %v", o.Hours))
+		return fmt.Errorf("--hours must lie from 0 to 100,000, not %v", o.Hours)
 	}
 	if o.Gradients != 0 && (o.Gradients < fewestMeasured || o.Hours > 0) {
-		return nil, terminal.Usage(fmt.Errorf("--gradients must be at least %s, and cannot be given with --hours", terminal.Grouped(fewestMeasured)))
+		return fmt.Errorf("--gradients must be at least %s, and cannot be given with --hours", terminal.Grouped(fewestMeasured))
 	}
 	if !slices.Contains([]string{"", config.MethodDefault, methodLoDA}, o.Method) {
-		return nil, terminal.Usage(fmt.Errorf("--method must be default or loda, not %q", o.Method))
+		return fmt.Errorf("--method must be default or loda, not %q", o.Method)
 	}
 	if o.Nominal == 0 && !o.Public {
 		// A count would tell, however it is rounded, of the one image that changes it.
-		return nil, terminal.Usage(errors.New("say with --nominal-size about how many images there are, in a number that anybody may know, such as 5000: it will be public, so it is not counted; or declare the images --public"))
+		return errors.New("say with --nominal-size about how many images there are, in a number that anybody may know, such as 5000: it will be public, so it is not counted; or declare the images --public")
 	}
 	if !slices.Contains([]string{"", dataset.Grey, dataset.RGB}, o.Channels) {
-		return nil, terminal.Usage(fmt.Errorf("--channels must be grey or rgb, not %q", o.Channels))
+		return fmt.Errorf("--channels must be grey or rgb, not %q", o.Channels)
 	}
 	if !slices.Contains([]string{"", scoreOnTest, scoreOnHeldOut}, o.ScoreOn) {
-		return nil, terminal.Usage(fmt.Errorf("--score-on must be test or held-out, not %q", o.ScoreOn))
+		return fmt.Errorf("--score-on must be test or held-out, not %q", o.ScoreOn)
 	}
 	if h, w := o.Resize[0], o.Resize[1]; o.Resize != [2]int{} && (min(h, w) < 1 || max(h, w) > maxResize) {
-		return nil, terminal.Usage(fmt.Errorf("--resize must have sides from 1 to %d, not %dx%d", maxResize, h, w))
+		return fmt.Errorf("--resize must have sides from 1 to %d, not %dx%d", maxResize, h, w)
+	}
+	return nil
+}
+
+// New surveys a folder and writes a config for it.
+func New(ctx context.Context, dir string, o Options) (*Draft, error) {
+	if err := o.check(); err != nil {
+		return nil, terminal.Usage(terminal.Public(err))
 	}
 	d, err := surveyData(dir, o)
 	if err != nil {
@@ -223,7 +232,7 @@ func (d *draft) fit(ctx context.Context) (*draft, error) {
 		return fitted, err
 	case d.Gradients > 0:
 		if a.gradients, a.layouts = d.Gradients, d.Method != methodLoDA; a.layouts && d.settings.Guide == nil {
-			return nil, terminal.Usage(errors.New("--gradients needs a base that draws pixels, and at most 500 classes; use --hours instead"))
+			return nil, terminal.Usage(terminal.Public(errors.New("--gradients needs a base that draws pixels, and at most 500 classes; use --hours instead")))
 		}
 	case d.encodable():
 		d.downloadErr = d.downloadEncoder()
@@ -293,11 +302,11 @@ func fromConfig(path, folder string) (string, error) {
 // choose decides everything but what fitToNoise does.
 func (d *draft) choose() (err error) {
 	if d.found.Images == 0 {
-		why := "its files hold none"
+		why := problem.Damaged.New("its files hold none")
 		if len(d.found.Unreadable) > 0 {
-			why = d.found.Unreadable[0].File + " " + d.found.Unreadable[0].Reason
+			why = d.found.Unreadable[0].Err()
 		}
-		return terminal.Usage(fmt.Errorf("%s has no image that can be read: %s", d.found.Folder, why))
+		return terminal.Usage(fmt.Errorf("%s has no image that can be read: %w", d.found.Folder, why))
 	}
 	if d.nominal = d.Nominal; d.nominal == 0 {
 		d.nominal = len(d.units) // which is public
@@ -306,19 +315,19 @@ func (d *draft) choose() (err error) {
 		d.Delta = deltaFor(d.nominal)
 	}
 	if d.Delta*float64(d.nominal) >= 1 {
-		return terminal.Usage(fmt.Errorf("--delta must be less than one over the number of images, not %v; 1e-5 or less is usual", d.Delta))
+		return terminal.Usage(terminal.Public(fmt.Errorf("--delta must be less than one over the number of images, not %v; 1e-5 or less is usual", d.Delta)))
 	}
 	if d.Name == "" {
 		d.Name = nameOf(d.found.Folder)
 	}
 	if !config.ValidName(d.Name) {
-		return terminal.Usage(fmt.Errorf("--name must be 1 to 64 letters, digits, dots, dashes and underscores, not %q", d.Name))
+		return terminal.Usage(terminal.Public(fmt.Errorf("--name must be 1 to 64 letters, digits, dots, dashes and underscores, not %q", d.Name)))
 	}
 	if !d.Public && strings.HasPrefix(d.Name, ledger.PublicPrefix) {
-		return terminal.Usage(fmt.Errorf("--name must not begin with %s, unlike %q: it names the data domain, too, and the images are not declared --public", ledger.PublicPrefix, d.Name))
+		return terminal.Usage(terminal.Public(fmt.Errorf("--name must not begin with %s, unlike %q: it names the data domain, too, and the images are not declared --public", ledger.PublicPrefix, d.Name)))
 	}
 	if d.base, err = pretrained.Load(cmp.Or(d.Base, pretrained.General)); err != nil {
-		return terminal.Usage(err)
+		return terminal.Usage(problem.BadBase.Wrap(err))
 	}
 	if d.source, err = fromConfig(d.base.Source, d.Beside); err != nil {
 		return err
@@ -344,7 +353,7 @@ func (d *draft) parse() (*config.RunSpec, error) {
 		spec, err = spec.WithTuned(d.tuned)
 	}
 	if err != nil {
-		return nil, terminal.Usage(fmt.Errorf("no config can be written for %s: %w", d.found.Folder, err))
+		return nil, terminal.Usage(fmt.Errorf("no config can be written for %s: %w", d.found.Folder, problem.BadConfig.Default(err)))
 	}
 	spec.Base = d.base.Source // to be found from here
 	spec.EncoderFolder = d.settings.EncoderFolder

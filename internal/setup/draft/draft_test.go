@@ -207,7 +207,7 @@ func TestOneImageDoesNotDecideTheDraft(t *testing.T) {
 		if got := spec.Data.Transform; !reflect.DeepEqual(got, tc.want) {
 			t.Errorf("%s: the transform is %+v, want %+v", name, got, tc.want)
 		}
-		if notes := strings.Join(without.notes, "\n"); strings.Contains(notes, "be stretched") != (name == "photographs") {
+		if notes := strings.Join(without.notes.Texts(), "\n"); strings.Contains(notes, "be stretched") != (name == "photographs") {
 			t.Errorf("%s: the notes are %s", name, notes)
 		}
 		for _, more := range []struct {
@@ -277,7 +277,7 @@ func TestDraftOfGreyStoredAsRGB(t *testing.T) {
 		must(t, os.Mkdir(filepath.Join(dir, "a"), 0o755))
 		must(t, os.WriteFile(filepath.Join(dir, "a", "1.png"), b.Bytes(), 0o644))
 		d, _ := draftOf(t, dir, Options{Epsilon: 8, Nominal: unsampled, Base: "builtin:demo"})
-		if said := strings.Join(d.notes, "\n"); strings.Contains(said, "colours are lost") != want {
+		if said := strings.Join(d.notes.Texts(), "\n"); strings.Contains(said, "colours are lost") != want {
 			t.Errorf("of pixels %v it says %q", pixel, said)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/phase"
@@ -55,10 +56,10 @@ func (d *draft) encoderHint() string {
 // useNamedEncoder takes Options.Encoder.
 func (d *draft) useNamedEncoder() error {
 	if d.settings.Guide == nil {
-		return terminal.Usage(errors.New("--encoder needs the default --method, a base that draws pixels, and at most 500 classes"))
+		return terminal.Usage(terminal.Public(errors.New("--encoder needs the default --method, a base that draws pixels, and at most 500 classes")))
 	}
 	if d.longerSide() < d.minEncodedSide() {
-		d.notes = append(d.notes, fmt.Sprintf("the encoder draws no objects in such images of less than %d pixels: a larger --size makes better use of it", d.minEncodedSide()))
+		d.notes = append(d.notes, problem.TooSmall.Errorf("the encoder draws no objects in such images of less than %d pixels: a larger --size makes better use of it", d.minEncodedSide()))
 	}
 	name, err := fromConfig(d.Encoder, d.Beside)
 	name = cmp.Or(d.EncoderName, name)
@@ -73,9 +74,9 @@ func (d *draft) downloadEncoder() error {
 	}
 	folder, _, err := d.Hub.Download(vit.Default)
 	if err != nil {
-		return fmt.Errorf("these images need the pre-trained encoder, which is not on this machine: "+
+		return terminal.Public(fmt.Errorf("these images need the pre-trained encoder, which is not on this machine: "+
 			"name its folder with --encoder FOLDER (in Python, encoder=FOLDER), "+
-			"or accept poorer images with --encoder none. %w", err)
+			"or accept poorer images with --encoder none. %w", err))
 	}
 	d.encoder = encoder{vit.Default, folder, "facebook/dinov2-small, 88 MB, downloaded"}
 	return nil
@@ -109,7 +110,7 @@ func (d *draft) addEncoder(ctx context.Context, a allocation) error {
 	}
 	d.tuned = d.settings.Clone()
 	d.settings.Guide.EncoderSteps = a.encoderSteps
-	d.notes = append(d.notes, fmt.Sprintf(
+	d.notes = append(d.notes, problem.UsesEncoder.Errorf(
 		"the guide uses DINOv2 (%s), which must not have seen your images; %s images take %d steps each",
 		d.encoder.description, terminal.Grouped(a.images), a.encoderSteps))
 	return nil

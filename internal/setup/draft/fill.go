@@ -4,14 +4,15 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
 // aboutFill tells the owner what --fill cuts off, if it was given or if most images get margins
-// without it. Otherwise it returns "".
-func (d *draft) aboutFill() string {
+// without it. Otherwise it returns nil.
+func (d *draft) aboutFill() error {
 	if d.transform.Resize == nil {
-		return ""
+		return nil
 	}
 	box := [2]int(d.transform.Resize)
 	frame := box
@@ -29,10 +30,10 @@ func (d *draft) aboutFill() string {
 	loss := fmt.Sprintf("cuts off %.0f %% of an image on average", 100*cut/float64(d.found.Images))
 	switch {
 	case d.Fill:
-		return "--fill keeps the centre, and " + loss
+		return problem.Aside.New("--fill keeps the centre, and " + loss)
 	case 2*padded > d.found.Images:
-		return fmt.Sprintf("%d of %s get margins, which the run would learn to draw: give --fill to fill the frame and crop the centre, which %s",
+		return problem.Margins.Errorf("%d of %s get margins, which the run would learn to draw: give --fill to fill the frame and crop the centre, which %s",
 			padded, terminal.Count(d.found.Images, "image"), loss)
 	}
-	return ""
+	return nil
 }

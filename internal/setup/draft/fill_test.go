@@ -22,14 +22,14 @@ func TestFillIsProposedWhereMostImagesGetMargins(t *testing.T) {
 			writePNG(t, filepath.Join(dir, []string{"a", "b"}[i%2], fmt.Sprintf("%02d.png", i)), 40, w, false, uint8(100+i))
 		}
 		d, _ := draftOf(t, dir, Options{Epsilon: 8, Nominal: 5000})
-		if note := d.aboutFill(); !strings.HasPrefix(note, want) || (note == "") != (want == "") {
+		if note := d.aboutFill(); !strings.HasPrefix(fmt.Sprint(note), want) || (note == nil) != (want == "") {
 			t.Errorf("%d wide images: %q", wide, note)
 		}
 		d, spec := draftOf(t, dir, Options{Epsilon: 8, Nominal: 5000, Fill: true})
 		if got := spec.Data.Transform; !reflect.DeepEqual(got, config.Transform{Upright: true, Channels: "grey", Resize: []int{40, 40}, Fill: true}) {
 			t.Errorf("with --fill the transform is %+v", got)
 		}
-		if note := d.aboutFill(); !strings.Contains(note, fmt.Sprintf("cuts off %d %%", 50*wide/20)) {
+		if note := d.aboutFill(); !strings.Contains(fmt.Sprint(note), fmt.Sprintf("cuts off %d %%", 50*wide/20)) {
 			t.Errorf("%d wide images with --fill: %q", wide, note)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/model/pretrained"
@@ -128,7 +129,7 @@ func (d *draft) onLargeBase(ctx context.Context, surveyed draft) (*draft, error)
 // usePublished downloads the published base, for a draft that has made no choices yet.
 func (d *draft) usePublished() (err error) {
 	d.Base, d.BaseName, err = d.Hub.Download(pretrained.Published)
-	d.notes = append(d.notes, fmt.Sprintf("WARNING: the base is %s, which was made from CIFAR-10; if your images are from there, name another with --base", pretrained.Published))
+	d.notes = append(d.notes, problem.SeenCIFAR.Errorf("WARNING: the base is %s, which was made from CIFAR-10; if your images are from there, name another with --base", pretrained.Published))
 	return err
 }
 

@@ -91,7 +91,7 @@ func TestGradientsTakeThePublishedBase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if notes := strings.Join(d.Problems, "\n"); d.Spec.Base != "builtin:objects" || d.Spec.Sample.Steps != layoutSteps || !strings.Contains(notes, "extrapolate") || !strings.Contains(notes, "no further gain") {
+	if notes := strings.Join(d.Problems.Texts(), "\n"); d.Spec.Base != "builtin:objects" || d.Spec.Sample.Steps != layoutSteps || !strings.Contains(notes, "extrapolate") || !strings.Contains(notes, "no further gain") {
 		t.Errorf("base %s, %d steps of sampling, notes %q", d.Spec.Base, d.Spec.Sample.Steps, notes)
 	}
 	if s := d.Spec.Sample; !s.Autoguidance || !s.Tune || s.SteerAgain || s.Guidance != layoutGuidance || s.RefineNoise != refineNoise || !slices.Equal(d.Spec.Adapter.Targets, layoutTargets) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/model/pretrained"
@@ -83,15 +84,15 @@ func (d *draft) fitToHours(ctx context.Context, surveyed draft, layouts bool) (_
 		}
 		if needs := "needs at least " + forecast.FormatHours(c.hours(a)) + " on this machine"; c.hours(a) > d.Hours {
 			if d.Encoder != "" {
-				return nil, terminal.Usage(fmt.Errorf("--hours %g is too short for the encoder, which %s", d.Hours, needs))
+				return nil, terminal.Usage(terminal.Public(fmt.Errorf("--hours %g is too short for the encoder, which %s", d.Hours, needs)))
 			}
-			d.notes = append(d.notes, "a pre-trained encoder would draw objects rather than textures, but "+needs)
+			d.notes = append(d.notes, problem.NoEncoderTime.New("a pre-trained encoder would draw objects rather than textures, but "+needs))
 		}
 	}
 	large := d
 	if full.layouts && d.estimateLayouts(c).hours(least(full)) <= d.Hours {
 		if large, err = d.onLargeBase(ctx, surveyed); err != nil {
-			d.notes = append(d.notes, fmt.Sprintf("there is time for %s, but the config keeps %s, unless --base names another: %v", pretrained.Published, pretrained.General, err))
+			d.notes = append(d.notes, problem.SmallBase.Errorf("there is time for %s, but the config keeps %s, unless --base names another: %v", pretrained.Published, pretrained.General, err))
 			order = priorities(usual, chain{}, true, d.minEncoderSteps(), d.boundImages)
 		} else if costs[full], err = large.measureCost(ctx, least(full)); err != nil {
 			return nil, err
@@ -99,8 +100,8 @@ func (d *draft) fitToHours(ctx context.Context, surveyed draft, layouts bool) (_
 	}
 	a, ok := allocate(d.Hours, order, costs)
 	if c = costs[a.chain]; !ok {
-		return nil, terminal.Usage(fmt.Errorf("--hours %g is too short for these images on this machine: a run takes at least %s, "+
-			"and less with a smaller --size", d.Hours, forecast.FormatHours(c.hours(order[0]))))
+		return nil, terminal.Usage(terminal.Public(fmt.Errorf("--hours %g is too short for these images on this machine: a run takes at least %s, "+
+			"and less with a smaller --size", d.Hours, forecast.FormatHours(c.hours(order[0])))))
 	}
 	if a.layouts {
 		d = large
@@ -109,12 +110,12 @@ func (d *draft) fitToHours(ctx context.Context, surveyed draft, layouts bool) (_
 		return nil, err
 	}
 	a.gradients = gradientsOf(d.settings.Finetune)
-	d.notes = append(d.notes, "the run takes about "+forecast.FormatHours(c.hours(a))+" on this machine")
+	d.notes = append(d.notes, problem.Aside.New("the run takes about "+forecast.FormatHours(c.hours(a))+" on this machine"))
 	return d, nil
 }
 
 // aboutLargerSize names the largest size, if the images reach it and their run would fit Options.Hours.
-func (d *draft) aboutLargerSize(ctx context.Context, surveyed draft) []string {
+func (d *draft) aboutLargerSize(ctx context.Context, surveyed draft) problem.Notes {
 	votes := tally(d.units, func(t dataset.Traits) bool { return max(t.Height, t.Width) >= maxSize })
 	if d.Size != 0 || d.Resize != [2]int{} || !d.enlarges() || votes[true] <= votes[false] {
 		return nil
@@ -128,7 +129,7 @@ func (d *draft) aboutLargerSize(ctx context.Context, surveyed draft) []string {
 	if h, err := larger.measure(ctx); err != nil || h.Total > d.Hours {
 		return nil
 	}
-	return []string{fmt.Sprintf("there is time for sharper images, with --size %d", maxSize)}
+	return problem.Notes{problem.LargerSize.Errorf("there is time for sharper images, with --size %d", maxSize)}
 }
 
 func gradientsOf(f config.Finetune) int { return f.Steps * f.Batch * f.Copies }

@@ -52,7 +52,7 @@ func TestAmpleHoursNameThePublishedBase(t *testing.T) {
 		o.SkipChecks, o.Epsilon, o.Nominal, o.Hours, o.NoEncoder = "nominal_size", 8, 30_000, 9000, o.Encoder == ""
 		d, err := New(t.Context(), c.dir, o)
 		must(t, err)
-		said := slices.ContainsFunc(d.Problems, func(p string) bool { return strings.Contains(p, pretrained.Published) && strings.Contains(p, c.said) })
+		said := slices.ContainsFunc(d.Problems.Texts(), func(p string) bool { return strings.Contains(p, pretrained.Published) && strings.Contains(p, c.said) })
 		gradients := gradientsOf(d.Spec.Finetune)
 		if d.Spec.Base != c.base || gradients > minGradients || gradients > fewestMeasured != (c.base != pretrained.General) || d.Spec.Encoder() != o.Encoder || !said {
 			t.Errorf("%s: base %s, %d gradients, notes %q", c.said, d.Spec.Base, gradients, d.Problems)

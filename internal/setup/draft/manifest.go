@@ -1,11 +1,11 @@
 package draft
 
 import (
-	"fmt"
 	"path/filepath"
 	"strings"
 
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/inputs"
 )
@@ -38,9 +38,9 @@ func (d *draft) makeExact() error {
 		return terminal.Usage(err)
 	}
 	d.manifest = d.Manifest
-	d.notes = append(d.notes, fmt.Sprintf("Look at the manifest %s: it gives each file the class and split that a run will read. It is as private as the images.", terminal.Quote(file)))
+	d.notes = append(d.notes, problem.Aside.Errorf("Look at the manifest %s: it gives each file the class and split that a run will read. It is as private as the images.", terminal.Quote(file)))
 	if earlier := inputs.EarlierManifests(file); earlier != nil {
-		d.notes = append(d.notes, "earlier manifests are kept for runs that began with them: "+strings.Join(earlier, ", "))
+		d.notes = append(d.notes, problem.Aside.New("earlier manifests are kept for runs that began with them: "+strings.Join(earlier, ", ")))
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ func TestLargeSizesAreDrawnFromThumbnails(t *testing.T) {
 			writePNG(t, filepath.Join(dir, fmt.Sprint(i), "1.png"), c.h, c.w, false, 0)
 		}
 		d, spec := draftOf(t, dir, Options{Epsilon: 8, Public: true, Size: c.size})
-		notes := strings.Join(d.notes, "\n")
+		notes := strings.Join(d.notes.Texts(), "\n")
 		advised := strings.Contains(notes, "give a larger --size")
 		if !slices.Equal(spec.Image, c.image) || !slices.Equal(spec.Thumbnail, c.thumbnail) || advised != c.advised || strings.Contains(notes, "latent") {
 			t.Errorf("%+v: image %v, thumbnail %v, notes %q", c, spec.Image, spec.Thumbnail, notes)

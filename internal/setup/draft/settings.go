@@ -8,6 +8,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/runplan"
 )
@@ -69,7 +70,7 @@ func (d *draft) with(ctx context.Context, a allocation) (*draft, error) {
 		if err := drawLayouts(d.run(), a.gradients); err != nil {
 			return nil, err
 		}
-		d.notes = append(d.notes, aboutGradients(s.Finetune))
+		d.notes = append(d.notes, problem.Aside.New(aboutGradients(s.Finetune)))
 	case d.Method == methodLoDA:
 		s.Finetune = scaleTraining(s.Finetune, a.gradients, d.allUnits(), maxLoDASteps)
 	case a.gradients != usual.gradients:

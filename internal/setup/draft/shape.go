@@ -8,6 +8,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/model/pretrained"
 )
@@ -33,7 +34,7 @@ func (d *draft) fitImages() error {
 	canvas := [2]int{own[1], own[2]}
 	if d.Size != 0 {
 		if canvas = [2]int{d.Size, d.Size}; d.Size < 2*multiple || d.Size > maxSize || d.Size%multiple != 0 {
-			return fmt.Errorf("--size must be a multiple of %d from %d to %d for base %s, not %d", multiple, 2*multiple, maxSize, d.base.Source, d.Size)
+			return terminal.Public(fmt.Errorf("--size must be a multiple of %d from %d to %d for base %s, not %d", multiple, 2*multiple, maxSize, d.base.Source, d.Size))
 		}
 	} else if d.Resize == [2]int{} && d.enlarges() {
 		if side := d.chooseSide(); side != max(own[1], own[2]) {
@@ -68,7 +69,7 @@ func (d *draft) fitImages() error {
 			d.thumbnail = append(d.thumbnail, max((n+multiple/2)/multiple, 2)*multiple)
 		}
 		if max(canvas[0], canvas[1]) > maxSize {
-			return fmt.Errorf("--resize must have sides of at most %d for base %s; larger images need a latent base (docs/bases.md#latent-bases)", maxSize, d.base.Source)
+			return terminal.Public(fmt.Errorf("--resize must have sides of at most %d for base %s; larger images need a latent base (docs/bases.md#latent-bases)", maxSize, d.base.Source))
 		}
 	}
 	d.notes = slices.Concat(d.notes, d.aboutSizes(box, canvas))
@@ -90,8 +91,8 @@ func (d *draft) chooseSide() int {
 		}
 		return fitted(max(t.Height, t.Width))
 	}
-	question := func(side int) string {
-		return fmt.Sprintf("the size of the synthetic images: declare it with --size, such as %d", side)
+	question := func(side int) error {
+		return problem.RareSize.Errorf("the size of the synthetic images: declare it with --size, such as %d", side)
 	}
 
 	votes := tally(d.units, sideOf)
@@ -113,10 +114,10 @@ func (d *draft) chooseSide() int {
 func (d *draft) chooseTones() {
 	t := &d.transform
 	t.Window, t.Background = config.Window(d.Window), d.Background
-	if t.Window == "" && d.vote(majority, func(t dataset.Traits) bool { return t.Deep }, "whether the images need a window: declare one with --window, such as "+defaultWindow) {
+	if t.Window == "" && d.vote(majority, func(t dataset.Traits) bool { return t.Deep }, problem.Deep.New("whether the images need a window: declare one with --window, such as "+defaultWindow)) {
 		t.Window = d.chooseWindow()
 	}
-	const question = "what lies behind transparent pixels: declare it with --background white or black"
+	question := problem.Transparent.New("what lies behind transparent pixels: declare it with --background white or black")
 	if t.Background == "" && d.vote(majority, func(t dataset.Traits) bool { return t.Transparent }, question) {
 		t.Background = dataset.White
 		if d.vote(majority, func(t dataset.Traits) bool { return t.Light }, question) {
@@ -135,10 +136,10 @@ func (d *draft) chooseChannels() int {
 	case d.base.Codec().Source().C == 1 || !d.base.Resizable():
 		c := d.base.Traits.Image[0]
 		if c == 1 && tally(d.units, colour)[true] > 0 {
-			d.notes = append(d.notes, fmt.Sprintf("the base %s is for grey images, so colours are lost; %s keeps them", d.base.Source, pretrained.General))
+			d.notes = append(d.notes, problem.GreyBase.Errorf("the base %s is for grey images, so colours are lost; %s keeps them", d.base.Source, pretrained.General))
 		}
 		return c
-	case d.vote(1-nearlyAll, colour, "whether the synthetic images are in colour: declare it with --channels grey or rgb"):
+	case d.vote(1-nearlyAll, colour, problem.RareColour.New("whether the synthetic images are in colour: declare it with --channels grey or rgb")):
 		return 3
 	}
 	return 1
@@ -168,7 +169,7 @@ func (d *draft) chooseBox(canvas [2]int) [2]int {
 	box := slices.MaxFunc(slices.Collect(maps.Keys(votes)), func(a, b [2]int) int {
 		return cmp.Or(cmp.Compare(votes[a], votes[b]), slices.Compare(a[:], b[:]))
 	})
-	question := fmt.Sprintf("the size of the synthetic images: declare it with --resize HEIGHTxWIDTH, such as %dx%d", box[0], box[1])
+	question := problem.RareSize.Errorf("the size of the synthetic images: declare it with --resize HEIGHTxWIDTH, such as %dx%d", box[0], box[1])
 	if box != canvas && d.vote(nearlyAll, func(t dataset.Traits) bool { return boxOf(t) == box }, question) {
 		return box
 	}
@@ -189,9 +190,9 @@ func scaled(size, box [2]int) [2]int {
 }
 
 // aboutSizes tells the owner what scaling and padding do to the images.
-func (d *draft) aboutSizes(box, canvas [2]int) (notes []string) {
+func (d *draft) aboutSizes(box, canvas [2]int) (notes problem.Notes) {
 	// note speaks of the images of which something holds, with the commonest size among them.
-	note := func(holds func(from, to [2]int) bool, effect, remedy string) {
+	note := func(holds func(from, to [2]int) bool, kind problem.Kind, effect, remedy string) {
 		images, example := 0, ""
 		for _, s := range d.found.Sizes {
 			from := [2]int{s.Height, s.Width}
@@ -202,7 +203,7 @@ func (d *draft) aboutSizes(box, canvas [2]int) (notes []string) {
 			}
 		}
 		if 10*images > d.found.Images {
-			notes = append(notes, fmt.Sprintf("%s will %s (%s): %s", terminal.Count(images, "image"), effect, example, remedy))
+			notes = append(notes, kind.Errorf("%s will %s (%s): %s", terminal.Count(images, "image"), effect, example, remedy))
 		}
 	}
 	side, onPixels := max(canvas[0], canvas[1]), d.base.Autoencoder == nil
@@ -210,17 +211,17 @@ func (d *draft) aboutSizes(box, canvas [2]int) (notes []string) {
 	if side < maxSize && d.enlarges() && d.Resize == [2]int{} {
 		sharper += fmt.Sprintf(", or give a larger --size, up to %d, which takes longer", maxSize)
 	}
-	note(func(from, to [2]int) bool { return max(from[0], from[1]) > 2*max(to[0], to[1]) }, "lose much detail", sharper)
-	note(func(from, to [2]int) bool { return 2*max(from[0], from[1]) <= max(to[0], to[1]) }, "be enlarged", "that adds time and noise, and no detail; a smaller --size avoids it")
+	note(func(from, to [2]int) bool { return max(from[0], from[1]) > 2*max(to[0], to[1]) }, problem.Shrunk, "lose much detail", sharper)
+	note(func(from, to [2]int) bool { return 2*max(from[0], from[1]) <= max(to[0], to[1]) }, problem.Enlarged, "be enlarged", "that adds time and noise, and no detail; a smaller --size avoids it")
 	note(func(from, to [2]int) bool {
 		fitted := scaled(from, box)
 		return !d.Fill && 100*to[0]*to[1] > (100+slightStretch)*fitted[0]*fitted[1]
 	},
-		fmt.Sprintf("be stretched by up to %d %%", maxStretch), "that avoids thin margins; where exact proportions matter, set data.transform.max_stretch to 0")
+		problem.Reshaped, fmt.Sprintf("be stretched by up to %d %%", maxStretch), "that avoids thin margins; where exact proportions matter, set data.transform.max_stretch to 0")
 	note(func(_, to [2]int) bool { return 4*to[0]*to[1] <= 3*canvas[0]*canvas[1] },
-		fmt.Sprintf("be padded to %dx%d, to keep the proportions", canvas[0], canvas[1]), "synthetic images will have such borders too")
+		problem.Reshaped, fmt.Sprintf("be padded to %dx%d, to keep the proportions", canvas[0], canvas[1]), "synthetic images will have such borders too")
 	if own := d.base.Traits.Image; onPixels && d.thumbnail == nil && side > max(maxPixelSize, own[1], own[2]) {
-		notes = append(notes, fmt.Sprintf("WARNING: the base %s was trained on %dx%d pixels. Beyond %d a run is slow and its images are poor: take a smaller size, or a latent base (docs/bases.md#latent-bases)",
+		notes = append(notes, problem.TooLarge.Errorf("WARNING: the base %s was trained on %dx%d pixels. Beyond %d a run is slow and its images are poor: take a smaller size, or a latent base (docs/bases.md#latent-bases)",
 			d.base.Source, own[1], own[2], maxPixelSize))
 	}
 	return notes

@@ -45,7 +45,7 @@ func (out *Draft) Settle(
 		return nil, nil, err
 	}
 	spec.Base = d.source
-	return spec, slices.DeleteFunc(d.notes, func(note string) bool { return slices.Contains(out.Problems, note) }), nil
+	return spec, slices.DeleteFunc(d.notes.Texts(), func(note string) bool { return slices.Contains(out.Problems.Texts(), note) }), nil
 }
 
 // JointScore returns the score that init would write for so many units of all sites, or nil if they are too few.

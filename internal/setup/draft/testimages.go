@@ -1,12 +1,11 @@
 package draft
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/runplan"
@@ -32,7 +31,7 @@ func (d *draft) useTestImages() error {
 	}
 	if a := d.found.Annotations; d.found.TestImages == 0 || a != nil && a.Unscored || spec.Data.Kind == config.KindFolder && !spec.Data.Split.HasTest() || !d.scoresTestUnits(most) {
 		if declared {
-			return terminal.Usage(errors.New("--score-on test needs labelled test images, and a run that is large enough for a score: leave the flag out"))
+			return terminal.Usage(problem.UnclearScore.New("--score-on test needs labelled test images, and a run that is large enough for a score: leave the flag out"))
 		}
 		return nil
 	}
@@ -40,11 +39,11 @@ func (d *draft) useTestImages() error {
 	d.testUnits, marked, err = d.countTestUnits(spec.Data)
 	switch {
 	case err != nil:
-		return terminal.Usage(fmt.Errorf("the score cannot use the folder's test images; correct them, or say --score-on held-out: %s", inputs.ForOwner(err)))
+		return terminal.Usage(problem.UnclearScore.Errorf("the score cannot use the folder's test images; correct them, or say --score-on held-out: %s", inputs.ForOwner(err)))
 	case declared:
 		d.testUnits = room
 	case d.scoresTestUnits(d.testUnits) != d.scoresTestUnits(d.testUnits-maxFew), d.found.Annotations != nil && marked <= maxFew:
-		return terminal.Usage(fmt.Errorf("%s: settings are published without noise, and a few %ss decide whether the score reads the folder's test images: say --score-on test or --score-on held-out", d.found.Folder, d.unitName()))
+		return terminal.Usage(problem.UnclearScore.Errorf("%s: settings are published without noise, and a few %ss decide whether the score reads the folder's test images: say --score-on test or --score-on held-out", d.found.Folder, d.unitName()))
 	}
 	return d.chooseSettings()
 }

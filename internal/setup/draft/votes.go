@@ -7,6 +7,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
@@ -36,7 +37,7 @@ func tally[K comparable](units [][]dataset.Traits, key func(dataset.Traits) K) m
 
 // vote reports whether more than a share of the units have a trait. If removing a few units could
 // change the answer, it notes the question for the owner.
-func (d *draft) vote(share float64, has func(dataset.Traits) bool, question string) bool {
+func (d *draft) vote(share float64, has func(dataset.Traits) bool, question error) bool {
 	const rounding = 1e-6
 	votes, few := tally(d.units, has), float64(d.few())
 	passes := func(yes, no float64) bool { return yes > share*(yes+no)+rounding }
@@ -58,17 +59,17 @@ func (d *draft) unitsOfClasses() []int {
 	return counts
 }
 
-// askOfClasses returns a question about class names that may identify people, or "".
-func (d *draft) askOfClasses() string {
+// askOfClasses returns a question about class names that may identify people, or nil.
+func (d *draft) askOfClasses() error {
 	if d.Known.Classes != nil || d.skips(config.CheckUnitNames) && d.unitsAreClasses() {
-		return ""
+		return nil
 	}
 	if d.unitsAreClasses() {
 		example := ", for example with --paths 'CLASS/*/*' --unit-folder 1"
 		if d.found.Table.File != "" || d.Known.Paths == "CLASS/*/*" {
 			example = ""
 		}
-		return fmt.Sprintf("most classes, such as %q, hold a single unit, so their names would publish who the units are. Take the classes from another folder or column%s. "+
+		return problem.UnitClasses.Errorf("most classes, such as %q, hold a single unit, so their names would publish who the units are. Take the classes from another folder or column%s. "+
 			"If anybody may know the names, declare each with --class NAME, or all with --skip-checks %s", d.found.Classes[0], example, config.CheckUnitNames)
 	}
 	few := d.few()
@@ -82,17 +83,17 @@ func (d *draft) askOfClasses() string {
 		}
 	}
 	if odd == nil {
-		return ""
+		return nil
 	}
 	if len(odd) > maxListed {
 		odd = append(odd[:maxListed], fmt.Sprintf("and %d more", len(odd)-maxListed))
 	}
-	bins := ""
+	question := problem.RareClass.Errorf("the names of classes are published, and these are rare or long, so they may tell of one person: %s. Name each class that anybody may know with --class NAME. "+
+		"Relabel the images of the others or move them away; where a table or data.paths labels them, data.unusable: leave_out skips them", strings.Join(odd, ", "))
 	if numbers := slices.DeleteFunc(slices.Clone(d.found.Classes), notNumeric); d.found.Table.Label != "" && len(numbers) > 2 && 2*len(numbers) > len(d.found.Classes) {
-		bins = ". If they are measurements, such as ages, declare the edges of a few ranges with --bins " + terminal.Quote(d.found.Table.Label+"=40,60")
+		return problem.ManyNumbers.Errorf("%w. If they are measurements, such as ages, declare the edges of a few ranges with --bins %s", question, terminal.Quote(d.found.Table.Label+"=40,60"))
 	}
-	return fmt.Sprintf("the names of classes are published, and these are rare or long, so they may tell of one person: %s. Name each class that anybody may know with --class NAME. "+
-		"Relabel the images of the others or move them away; where a table or data.paths labels them, data.unusable: leave_out skips them%s", strings.Join(odd, ", "), bins)
+	return question
 }
 
 func notNumeric(name string) bool { return strings.IndexAny(name, "-0123456789") != 0 }

@@ -43,7 +43,7 @@ func (d Data) unitsAsValues() *problem.Problem {
 }
 
 // absentValues only warns: after a refusal, every finished run would prove that somebody has each rare finding.
-func (d Data) absentValues() (warnings []string) {
+func (d Data) absentValues() (warnings problem.Notes) {
 	for j, a := range d.Config.Attributes.Schema() {
 		var absent []string
 		for level, n := range d.values[j] {
@@ -51,13 +51,13 @@ func (d Data) absentValues() (warnings []string) {
 				absent = append(absent, fmt.Sprintf("%q", a.Values[level]))
 			}
 		}
-		remedy := "correct its entry in data.attributes, or leave it out"
+		kind, remedy := problem.OneValue, "correct its entry in data.attributes, or leave it out"
 		if a.Kind == attributes.Binary && d.values[j][0] == 0 &&
 			slices.ContainsFunc(d.Config.Attributes, func(c attributes.Column) bool { return c.Name == a.Name && c.Level(c.Empty) != 0 }) {
-			remedy = "if its empty cells mean no, declare that (--empty no of 'dploda init')"
+			kind, remedy = problem.OnlyYes, "if its empty cells mean no, declare that (--empty no of 'dploda init')"
 		}
 		if absent != nil {
-			warnings = append(warnings, fmt.Sprintf("WARNING: no image has %s as its label %q, so the run cannot learn what that looks like: %s", strings.Join(absent, " or "), a.Name, remedy))
+			warnings = append(warnings, kind.Errorf("WARNING: no image has %s as its label %q, so the run cannot learn what that looks like: %s", strings.Join(absent, " or "), a.Name, remedy))
 		}
 	}
 	return warnings

@@ -72,17 +72,17 @@ func (d Data) ungrouped() *problem.Problem {
 }
 
 // aboutFiles are the remarks that refuse no run.
-func (d Data) aboutFiles() (remarks []string) {
+func (d Data) aboutFiles() (remarks problem.Notes) {
 	c := d.census
 	if c.BurnedIn.Count > 0 {
 		remedy := "cut it off with data.transform.crop_margins, in percent, such as top=12,left=5 (--crop-margins of 'dploda init')"
 		if d.Config.Transform.CropMargins != "" {
 			remedy = "see on the contact sheet whether the cropping has removed all of it"
 		}
-		remarks = append(remarks, fmt.Sprintf("DICOM files declare burned-in text (%s), whose strokes a run would spread over the synthetic images: %s", d.among(c.BurnedIn), remedy))
+		remarks = append(remarks, problem.BurnedIn.Errorf("DICOM files declare burned-in text (%s), whose strokes a run would spread over the synthetic images: %s", d.among(c.BurnedIn), remedy))
 	}
 	if d.Config.Slices.Count > 0 && c.Unstacked.Count > c.Single.Count {
-		remarks = append(remarks, fmt.Sprintf("some files belong to no volume or series (%s), so all of them are read, and not a number of slices", d.among(c.Unstacked)))
+		remarks = append(remarks, problem.Unstacked.Errorf("some files belong to no volume or series (%s), so all of them are read, and not a number of slices", d.among(c.Unstacked)))
 	}
 	return remarks
 }

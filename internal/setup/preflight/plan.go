@@ -14,7 +14,7 @@ import (
 func (d Data) CheckCapacity(r *runplan.Plan) error {
 	training, heldOut := r.Split(d.Images, d.Units)
 	if most, mostHeldOut := r.Capacity(); training.Len() > most || heldOut != nil && heldOut.Len() > mostHeldOut {
-		return fmt.Errorf("there are far more %ss than data.nominal_size declares, and the run has room for %s: declare about how many there are", r.LedgerUnit(), r.Units(most+mostHeldOut))
+		return problem.ManyUnits.Errorf("there are far more %ss than data.nominal_size declares, and the run has room for %s: declare about how many there are", r.LedgerUnit(), r.Units(most+mostHeldOut))
 	}
 	return nil
 }

@@ -85,12 +85,12 @@ const refusal = "the private images failed the check before the first charge, an
 // Check returns an *owner.Error, caused by a problem.List, if a run would waste its budget, protect a person less than
 // ε says or publish the names of units. For public images, and for the checks in data.skip_checks, it returns warnings.
 func (d Data) Check() (warnings []string, err error) {
-	warnings, _, err = d.Advise()
-	return warnings, err
+	notes, _, err := d.Advise()
+	return notes.Texts(), err
 }
 
 // Advise checks as Check does, and also returns the warnings that propose a value, so that a command names its flag.
-func (d Data) Advise() (warnings []string, advised problem.List, err error) {
+func (d Data) Advise() (warnings problem.Notes, advised problem.List, err error) {
 	if opened, ok := d.Images.(*dataset.Opened); ok {
 		d.census = opened.Census(d.Units)
 		d.copies = opened.Copies(d.Units)
@@ -101,7 +101,9 @@ func (d Data) Advise() (warnings []string, advised problem.List, err error) {
 	for _, c := range checks {
 		for _, p := range c.find(d) {
 			if p.Minor || d.Config.Public || slices.Contains(d.Config.SkipChecks, c.name) {
-				warnings = append(warnings, "WARNING: "+p.Detail())
+				kind := p.Kind()
+				kind.Check = c.name
+				warnings = append(warnings, kind.New("WARNING: "+p.Detail()))
 				if len(p.Settings) > 0 && p.Settings[0].Value != "" {
 					advised = append(advised, p)
 				}
@@ -155,7 +157,7 @@ func (d Data) emptyClass() *problem.Problem {
 const smallClass = 5
 
 // smallClasses warns of what a run reveals by passing the check for empty classes.
-func (d Data) smallClasses() []string {
+func (d Data) smallClasses() problem.Notes {
 	if d.Config.Public || slices.Contains(d.Config.SkipChecks, config.CheckEmptyClass) || d.unitsAsClasses() != nil {
 		return nil
 	}
@@ -167,7 +169,7 @@ func (d Data) smallClasses() []string {
 	if d.Config.Grouped() {
 		unit = "unit"
 	}
-	return []string{fmt.Sprintf("WARNING: a class has fewer than %d %ss (%s), and a finished run proves, outside ε, that it is not empty: if that could tell of somebody, join it with another class, or set data.skip_checks: [%s]",
+	return problem.Notes{problem.SmallClass.Errorf("WARNING: a class has fewer than %d %ss (%s), and a finished run proves, outside ε, that it is not empty: if that could tell of somebody, join it with another class, or set data.skip_checks: [%s]",
 		smallClass, unit, names, config.CheckEmptyClass)}
 }
 

@@ -135,13 +135,13 @@ func (d Data) emptyKind() *problem.Problem {
 }
 
 // aboutShapes warns where over a tenth of the images with regions have some that will not come out.
-func (d Data) aboutShapes() (warnings []string) {
+func (d Data) aboutShapes() (warnings problem.Notes) {
 	c := d.regions
 	if 10*c.crowded > c.marked {
-		warnings = append(warnings, fmt.Sprintf("WARNING: %d %% of the images with regions have more than %d objects, and no synthetic one will: cut the images into tiles, or do without annotations (--annotations none of 'dploda init')", 100*c.crowded/c.marked, regions.MaxDrawn))
+		warnings = append(warnings, problem.Aside.Errorf("WARNING: %d %% of the images with regions have more than %d objects, and no synthetic one will: cut the images into tiles, or do without annotations (--annotations none of 'dploda init')", 100*c.crowded/c.marked, regions.MaxDrawn))
 	}
 	if 10*c.thin > c.marked {
-		warnings = append(warnings, fmt.Sprintf("WARNING: %d %% of the images with regions have thin, curved or branching ones, which will come out as blobs: do without annotations (--annotations none of 'dploda init') if these shapes matter", 100*c.thin/c.marked))
+		warnings = append(warnings, problem.Aside.Errorf("WARNING: %d %% of the images with regions have thin, curved or branching ones, which will come out as blobs: do without annotations (--annotations none of 'dploda init') if these shapes matter", 100*c.thin/c.marked))
 	}
 	return warnings
 }

@@ -37,7 +37,7 @@ func TestShapesThatCannotBeDrawnAreNamed(t *testing.T) {
 		d := Data{Config: config.Data{Annotations: &config.Annotations{Kinds: []string{"a", "b"}}},
 			Images: &dataset.Opened{Memory: m, Annotation: func(int) regions.Annotation { return regions.FromMask(side, side, mask) }}}
 		d.regions = d.countRegions()
-		if said := strings.Join(d.aboutShapes(), ""); !strings.Contains(said, c.want) || (said == "") != (c.want == "") {
+		if said := strings.Join(d.aboutShapes().Texts(), ""); !strings.Contains(said, c.want) || (said == "") != (c.want == "") {
 			t.Errorf("%s: %q", name, said)
 		}
 		outlined := false

@@ -15,8 +15,6 @@ BEFORE_A_PART = re.compile(r"(?i)([^/]*?(?:[-_ .]|\d))(?:slice|frame|tile|patch|
 FIRST_NUMBER = re.compile(r"(?:^|/)([^/\d]*\d[^/_ -]*)[-_ ][^/]*$")
 DATE = re.compile(r"(^|\D)(19|20)\d\d(-?[01]\d-?[0-3]\d)?$")
 
-LESS_THAN_EPSILON = "each image is protected on its own, and a person less than ε says"
-IN_NAMES = f"the file names suggest people or objects with several images each: {LESS_THAN_EPSILON}"
 COUNT_PEOPLE = "and let nominal_size count people"
 
 
@@ -37,7 +35,8 @@ def remarks(columns: Mapping[str, list[Any]], paths: Sequence[str | None], units
             found.append(f"several images have the same value in the column {name!r}, and are not one unit: if that is one person, "
                          f"they are protected less than ε says. Pass that column as groups=, {COUNT_PEOPLE}")
     if isinstance(units, range) and any(names_people(pattern, paths, classes) for pattern in (PERSON_IN_PATH, BEFORE_A_PART, FIRST_NUMBER)):
-        found.append(f"{IN_NAMES}. Pass groups= with the person of each image, {COUNT_PEOPLE}")
+        found.append("the file names suggest people or objects with several images each: each image is protected on its own, and a person less than ε says. "
+                     f"Pass groups= with the person of each image, {COUNT_PEOPLE}")
     return found
 
 

@@ -1,11 +1,16 @@
-"""Refusals by the check before the first charge, with the keywords that decide them."""
+"""What the program reports of private images without naming anybody, with the keywords that decide it."""
 
 import dataclasses
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-# The keywords that are not called like the program's flag.
-KEYWORDS = {"class": "class_names=", "kind": "kinds="}
+# The keywords that are not called like the program's flag, or whose form needs an example. COLUMN stands for a label.
+KEYWORDS = {
+    "class": "class_names=", "kind": "kinds=", "upright": "data__transform__upright=True", "unusable": 'data__unusable="leave_out"',
+    "unannotated": 'unannotated="empty"', "unit-fallback": 'unit_fallback="image"', "crop-margins": 'crop_margins="top=12,left=5"', "fill": "fill=True",
+    "other": 'other="unknown"', "uncertain": 'uncertain="unknown"', "bins": "bins={COLUMN: [40, 60]}", "values": "values={COLUMN: [...]}",
+    "missing": "missing={COLUMN: [-1, 999]}", "empty": "empty={COLUMN: WORD}", "separator": "separator={COLUMN: SIGN}", "decimal": "decimal={COLUMN: SIGN}",
+}
 UNIT_FLAGS = ("units", "unit-column", "unit-folder", "unit-pattern", "unit-tag", "unit-array")
 
 
@@ -16,10 +21,12 @@ class Problem:
     check: str
     summary: str
     flags: tuple[str, ...] = ()  # of `dploda init`
+    label: str = ""  # which it is about, if the caller has named that
 
-    def keywords(self) -> list[str]:
-        names = [KEYWORDS.get(flag, flag.replace("-", "_") + "=") for flag in self.flags]
-        return names + ["groups= for images in memory"] * any(flag in UNIT_FLAGS for flag in self.flags)
+    def __str__(self) -> str:
+        names = [KEYWORDS.get(flag, flag.replace("-", "_") + "=").replace("COLUMN", repr(self.label) if self.label else "COLUMN") for flag in self.flags]
+        names += ["groups= for images in memory"] * bool(self.check and set(self.flags) & set(UNIT_FLAGS))
+        return (f"{self.label!r}: " if self.label else "") + self.summary + (f" (as keywords: {', '.join(names)})" if names else "")
 
 
 def checks_of(problems: Sequence[Problem]) -> list[str]:
@@ -27,8 +34,8 @@ def checks_of(problems: Sequence[Problem]) -> list[str]:
 
 
 def explain(problems: Sequence[Problem]) -> str:
-    lines = [problem.summary + (f" (as keywords: {', '.join(problem.keywords())})" if problem.flags else "") for problem in problems]
-    return "\n".join([*lines, f"Nothing was spent. To go on all the same, pass skip_checks=\"{','.join(checks_of(problems))}\"."])
+    checks = ",".join(checks_of(problems))
+    return "\n".join([*map(str, problems), *[f'Nothing was spent. To go on all the same, pass skip_checks="{checks}".'] * bool(checks)])
 
 
 def skipped(options: Mapping[str, Any]) -> list[str]:

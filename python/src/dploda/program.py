@@ -3,7 +3,6 @@
 import collections
 import json
 import os
-import re
 import signal
 import subprocess
 import sys
@@ -12,7 +11,6 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NoReturn
 
-from dploda import findings
 from dploda.problems import Problem, checks_of, explain
 
 PROGRAM = Path(__file__).with_name("bin") / ("dploda.exe" if sys.platform == "win32" else "dploda")
@@ -21,14 +19,6 @@ StrPath = str | os.PathLike[str]
 
 PRIVATE_MARK = "for the owner's eyes only: "
 WITHHELD = "dploda: the whole message may name private files or counts; pass show_private=True to see it, or read the exception's .details\n"
-# Errors in the command line, which are reported before any image is read, and those about the public encoder.
-USAGE_ERROR = re.compile(r"dploda: (unknown flag|invalid argument|--[\w-]+ must |--encoder[: ]|--hours \S+ is too short for the|these images need the pre-trained encoder|.* exists already; choose another)")
-# Those of `dploda sites host` and `join` that are made of flags and proposals alone.
-SITES_ERROR = re.compile(r"dploda: (the host|the invitation |this is no whole invitation|give the host's|another site's|this site derives|the joint settings"
-                         r"|the environment's|--(map:|set) |[\w., -]+ could not write its config|the relay |another process proposes"
-                         r"|this site's images (are in colour|look like CT|are brought))")
-# A run's refusal whose cause is only in the owner's notes.
-SAVED_CAUSE = re.compile(r"cannot be used as they are\nThe details, for the owner of the images, are in (.+)")
 
 
 class Error(RuntimeError):
@@ -57,14 +47,15 @@ class Refused(Error, ValueError):
 
 
 class ErrorOutput:
-    """Passes on the program's standard error, except for what tells of private images."""
+    """Takes the program's reports from its standard error, and passes on the rest, except for what tells of private images."""
 
-    def __init__(self, words: list[str], echo: Callable[[str], object], show_private: bool) -> None:
-        self.words = words
+    def __init__(self, words: list[str], echo: Callable[[str], object], show_private: bool, warn: Callable[[Problem], object]) -> None:
         self.echo = echo
         self.show_private = show_private
-        # These commands describe private images, and do not mark the errors that do so.
+        self.warn = warn
+        # These commands describe private images, so an error of theirs is private unless they say otherwise.
         self.private_errors = words[:1] == ["init"] or words[:2] in (["inspect", "data"], ["sites", "host"], ["sites", "join"])
+        self.failed = False  # an error comes last, and may have several lines
         self.in_private_error = False
         self.stopped = False
         self.last: collections.deque[str] = collections.deque(maxlen=10)
@@ -72,37 +63,42 @@ class ErrorOutput:
         self.problems: list[Problem] = []
 
     def add(self, line: str) -> None:
-        if line.startswith('{"event":"problem"'):
-            event = json.loads(line)
-            self.problems.append(Problem(event["check"], event["summary"], tuple(event["flags"])))
-            return
-        self.stopped |= line.startswith("stopped; ")
-        is_error = line.startswith("dploda: ")
-        public = USAGE_ERROR.match(line) or (self.words[:1] == ["sites"] and SITES_ERROR.match(line))
-        private = PRIVATE_MARK in line or self.in_private_error or (is_error and self.private_errors and not public)
-        if private and not self.show_private:
-            self.withheld.append(line)
-            if not is_error:
-                return
-            self.in_private_error, line = True, WITHHELD  # an error comes last, and may have several lines
-        if not line.startswith('{"event":'):
-            self.last.append(line)
-        self.echo(line)
+        event = json.loads(line) if line.startswith('{"event":') and not self.failed else {}
+        match event:
+            case {"event": "problem" | "warning" as name, "summary": summary}:
+                (self.warn if name == "warning" else self.problems.append)(Problem(event["check"], summary, tuple(event["flags"]), event.get("label", "")))
+            case {"event": "stopped"}:
+                self.stopped = True
+            case {"event": "failed", "public": public}:
+                self.failed = True
+                if self.private_errors and not public:
+                    self.withhold_error()
+            case _:
+                if self.failed and PRIVATE_MARK in line:
+                    self.withhold_error()
+                if not self.show_private and (self.in_private_error or PRIVATE_MARK in line):
+                    self.withheld.append(line)
+                    return
+                if not event:
+                    self.last.append(line)
+                self.echo(line)
+
+    def withhold_error(self) -> None:
+        if not (self.show_private or self.in_private_error):
+            self.in_private_error = True
+            self.last.append(WITHHELD)
+            self.echo(WITHHELD)
 
     def message(self) -> str:
-        """The end of the output, after the causes of a private error in words that name nobody."""
-        end, private = "".join(self.last).strip(), self.withheld if self.in_private_error else []
-        if self.problems:
-            return "\n".join([explain(self.problems), end])
-        if (saved := SAVED_CAUSE.search(end)) and os.path.isfile(saved[1]):
-            private = Path(saved[1]).read_text(encoding="utf-8", errors="replace").rpartition(PRIVATE_MARK)[2].splitlines()
-        return "\n".join([*findings.retell(private, words=self.words), end])
+        """The problems, which name nobody, and the end of the output."""
+        return "\n".join([explain(self.problems), "".join(self.last)]).strip()
 
 
-def execute(args: Sequence[StrPath | float], echo: Callable[[str], object], show_private: bool = False, **environment: str) -> str:
-    """Runs the program, calls echo with each line of its standard error, and returns its standard output."""
+def execute(args: Sequence[StrPath | float], echo: Callable[[str], object], show_private: bool = False,
+            warn: Callable[[Problem], object] = lambda problem: None, **environment: str) -> str:
+    """Runs the program, calls echo with each line of its standard error and warn with each warning about images, and returns its standard output."""
     words = [os.fspath(arg) if isinstance(arg, os.PathLike) else str(arg) for arg in args]
-    errors = ErrorOutput(words, echo, show_private)
+    errors = ErrorOutput(words, echo, show_private, warn)
     env = os.environ | environment | {"DPLODA_OWNER_NOTES": "stderr" if show_private else "", "DPLODA_PROBLEMS": "json"}
     with tempfile.TemporaryFile() as output:
         # In a session of its own it gets one signal for Ctrl-C, ours, and not the terminal's too.

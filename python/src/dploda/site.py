@@ -12,6 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from dploda import config
+from dploda.problems import Problem
 from dploda.program import Refused, execute, flags, query
 from dploda.progress import Progress
 from dploda.regions import Regions
@@ -194,7 +195,7 @@ class Site(Synthesizer):
         proposal = config.plain({"terms": recorded, "invitation": config.fingerprint(invitation), "options": options})
         options.pop("kinds", None)
 
-        def draft(folder: Path, of_init: dict[str, Any], out: Path) -> str:
+        def draft(folder: Path, of_init: dict[str, Any], out: Path, warn: Callable[[Problem], object]) -> str:
             def show(line: str) -> None:
                 if line.startswith('{"event":"invitation"'):
                     invite(json.loads(line)["text"])
@@ -203,7 +204,7 @@ class Site(Synthesizer):
 
             with closing(Progress(self._progress)) as progress:
                 execute(["sites", role, folder, *flags(of_init | terms | {"own_score": own_score}), "--out", out, "--force", "--json", *self._site],
-                        show, self._show_private, DPLODA_INVITATION=invitation)
+                        show, self._show_private, warn, DPLODA_INVITATION=invitation)
             return out.with_suffix(".private.txt").read_text(encoding="utf-8")
 
         with self._workspace.open():

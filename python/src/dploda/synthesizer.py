@@ -16,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from dploda import cluster as jobs
-from dploda import config, findings, keywords, staging
+from dploda import config, keywords, staging
 from dploda.examples import Examples
 from dploda.problems import Problem, explain, skipped
 from dploda.program import Error, Refused, StrPath, command, execute, flags, query
@@ -30,7 +30,7 @@ from dploda.workspace import Workspace
 OTHER_IMAGES = "are not those that this run began with"
 
 # Writes a config for a folder, given the options of `dploda init`, and returns what was found in the images.
-Drafter = Callable[[Path, dict[str, Any], Path], str]
+Drafter = Callable[[Path, dict[str, Any], Path, Callable[[Problem], object]], str]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -322,8 +322,8 @@ class Synthesizer:
         data = self._stage(images, labels, None, None, {"skip_checks": "nominal_size"} | download | options)
         return dataclasses.replace(data, options=data.options | keywords.as_flags(window, reserved=()))
 
-    def _init(self, folder: Path, options: dict[str, Any], out: Path) -> str:
-        return command("init", folder, *flags(options), "--out", out, "--force", "--cohort=all", show_private=self._show_private)
+    def _init(self, folder: Path, options: dict[str, Any], out: Path, warn: Callable[[Problem], object]) -> str:
+        return execute(["init", folder, *flags(options), "--out", out, "--force", "--cohort=all"], sys.stderr.write, self._show_private, warn)
 
     def _configure(self, data: Input, draft_name: str, drafter: Drafter | None = None) -> tuple[config.Config, list[str]]:
         """Returns a new run's config, and remarks that name nobody. The name of the draft is printed, so it is no hash of the data."""
@@ -339,7 +339,8 @@ class Synthesizer:
         schema = draft.with_name(".dploda-run.schema.json")
         for earlier in schema, draft.with_suffix(".private.png"):  # init would keep those of another release, and number its own
             earlier.unlink(missing_ok=True)
-        found = (drafter or self._init)(data.folder, options, draft)
+        warnings: list[Problem] = []
+        found = (drafter or self._init)(data.folder, options, draft, warnings.append)
         draft.with_suffix(".private.txt").write_text(found, encoding="utf-8")
         keywords.refuse_unknown(self._keys, json.loads(schema.read_bytes()))
         drafted = config.read(draft)
@@ -353,8 +354,9 @@ class Synthesizer:
             spec["guide"]["encoder"] = encoder
         elif "guide" not in drafted and self._keys.get("guide") == {"encoder": None}:
             del spec["guide"]
-        has_units = any(key.startswith("unit") for key in spec.get("data", {}))
-        return spec, data.remarks + findings.of_init(found, has_units, flags(options) + ["--data--unusable="] * ("unusable" in spec.get("data", {})))
+        if any(key.startswith("unit") for key in spec["data"].keys() - drafted["data"].keys()):  # of which init knows nothing
+            warnings = [warning for warning in warnings if warning.check != "people"]
+        return spec, data.remarks + [str(warning) for warning in dict.fromkeys(warnings)]
 
     def _people_refusal(self, data: Input, spec: config.Config) -> str | None:
         """Why fit stops for images in memory, whose names and other columns the program does not see."""
