@@ -8,29 +8,87 @@ import (
 	"unicode/utf8"
 )
 
-// writer appends fields and remembers the first that was beyond its limit.
-type writer struct {
-	b   []byte
-	err error
+// codec appends fields to b or, if reading, takes them off it. A message thus states its layout and
+// its limits once, for both directions. Writing never changes a message.
+//
+// The first failure is remembered. After it, nothing more is read.
+type codec struct {
+	b       []byte
+	reading bool
+	err     error
 }
 
-func (w *writer) fail(field, format string, args ...any) {
-	if w.err == nil {
-		w.err = fmt.Errorf("%s: "+format, append([]any{field}, args...)...)
+func (c *codec) fail(field, format string, args ...any) {
+	if c.err == nil {
+		c.err = fmt.Errorf("%s: "+format, append([]any{field}, args...)...)
+	}
+	if c.reading {
+		c.b = nil
 	}
 }
 
-func (w *writer) uint8(v uint8)   { w.b = append(w.b, v) }
-func (w *writer) uint16(v uint16) { w.b = binary.LittleEndian.AppendUint16(w.b, v) }
-func (w *writer) uint32(v uint32) { w.b = binary.LittleEndian.AppendUint32(w.b, v) }
-func (w *writer) uint64(v uint64) { w.b = binary.LittleEndian.AppendUint64(w.b, v) }
-func (w *writer) fixed(v []byte)  { w.b = append(w.b, v...) }
+func (c *codec) take(field string, n int) []byte {
+	if len(c.b) < n {
+		c.fail(field, "truncated")
+		return nil
+	}
+	v := c.b[:n:n]
+	c.b = c.b[n:]
+	return v
+}
 
-func (w *writer) bool(v bool) {
-	if v {
-		w.uint8(1)
+func (c *codec) fixed(field string, v []byte) {
+	if c.reading {
+		copy(v, c.take(field, len(v)))
 	} else {
-		w.uint8(0)
+		c.b = append(c.b, v...)
+	}
+}
+
+func (c *codec) uint8(field string, v *uint8) {
+	if !c.reading {
+		c.b = append(c.b, *v)
+	} else if b := c.take(field, 1); b != nil {
+		*v = b[0]
+	}
+}
+
+func (c *codec) uint32(field string, v *uint32) {
+	if !c.reading {
+		c.b = binary.LittleEndian.AppendUint32(c.b, *v)
+	} else if b := c.take(field, 4); b != nil {
+		*v = binary.LittleEndian.Uint32(b)
+	}
+}
+
+func (c *codec) uint64(field string, v *uint64) {
+	if !c.reading {
+		c.b = binary.LittleEndian.AppendUint64(c.b, *v)
+	} else if b := c.take(field, 8); b != nil {
+		*v = binary.LittleEndian.Uint64(b)
+	}
+}
+
+func (c *codec) bool(field string, v *bool) {
+	var n uint8
+	if *v {
+		n = 1
+	}
+	if c.uint8(field, &n); n > 1 {
+		c.fail(field, "neither 0 nor 1")
+	} else if c.reading {
+		*v = n == 1
+	}
+}
+
+// speed reads only finite numbers of 0 or more.
+func (c *codec) speed(v *float64) {
+	bits := math.Float64bits(*v)
+	if c.uint64("speed", &bits); !c.reading {
+		return
+	}
+	if *v = math.Float64frombits(bits); math.IsNaN(*v) || math.IsInf(*v, 0) || math.Signbit(*v) {
+		c.fail("speed", "not a number of 0 or more")
 	}
 }
 
@@ -38,33 +96,47 @@ func (w *writer) bool(v bool) {
 // release is copied once: a length, a signature, a checksum and the like.
 const tail = 128
 
-func (w *writer) bytes(field string, v []byte, limit int) {
-	if len(v) > limit {
-		w.fail(field, "%d bytes, more than %d", len(v), limit)
-		return
+func (c *codec) bytes(field string, v *[]byte, limit int) {
+	n := uint32(min(uint64(len(*v)), math.MaxUint32))
+	switch c.uint32(field, &n); {
+	case uint64(n) > uint64(limit):
+		c.fail(field, "%d bytes, more than %d", n, limit)
+	case c.reading:
+		*v = c.take(field, int(n))
+	default:
+		c.b = append(slices.Grow(c.b, len(*v)+tail), *v...)
 	}
-	w.b = slices.Grow(w.b, len(v)+tail)
-	w.uint32(uint32(len(v)))
-	w.b = append(w.b, v...)
 }
 
-func (w *writer) name(field, v string) {
-	if !ValidName(v) {
-		w.fail(field, "a name has 1 to %d letters, digits, '-' or '_'", MaxName)
+func (c *codec) string(field string, v *string, limit int) {
+	b := []byte(*v)
+	if c.bytes(field, &b, limit); c.reading {
+		*v = string(b)
 	}
-	w.bytes(field, []byte(v), MaxName)
 }
 
-// address writes a HOST:PORT, or nothing.
-func (w *writer) address(field, v string) {
-	if v != "" && !ValidAddress(v) {
-		w.fail(field, "not a HOST:PORT of at most %d bytes", MaxAddress)
+func (c *codec) name(field string, v *string) {
+	if c.string(field, v, MaxName); !ValidName(*v) {
+		c.fail(field, "a name has 1 to %d letters, digits, '-' or '_'", MaxName)
 	}
-	w.bytes(field, []byte(v), MaxAddress)
 }
 
-// text truncates: a reason for people must always get through.
-func (w *writer) text(field, v string) { w.bytes(field, []byte(clip(v)), MaxText) }
+// address codes a HOST:PORT, or nothing.
+func (c *codec) address(field string, v *string) {
+	if c.string(field, v, MaxAddress); *v != "" && !ValidAddress(*v) {
+		c.fail(field, "not a HOST:PORT of at most %d bytes", MaxAddress)
+	}
+}
+
+// reason truncates what it writes: a reason for people must always get through.
+func (c *codec) reason(v *string) {
+	if !c.reading {
+		v = new(clip(*v))
+	}
+	if c.string("reason", v, MaxText); !utf8.ValidString(*v) {
+		c.fail("reason", "not text")
+	}
+}
 
 // clip cuts s to MaxText bytes of valid UTF-8.
 func clip(s string) string {
@@ -80,156 +152,21 @@ func clip(s string) string {
 	return s
 }
 
-func (w *writer) ids(field string, v []uint32) {
-	if len(v) > MaxIDs {
-		w.fail(field, "%d examples for one worker in one step, more than %d; add workers", len(v), MaxIDs)
-		return
+// ids codes a strictly ascending list.
+func (c *codec) ids(v *[]uint32) {
+	n := uint32(len(*v))
+	switch c.uint32("ids", &n); {
+	case n > MaxIDs:
+		c.fail("ids", "%d, more than %d", n, MaxIDs)
+	case c.reading && len(c.b) < 4*int(n):
+		c.fail("ids", "truncated")
+	case c.reading:
+		*v = make([]uint32, n)
 	}
-	w.uint32(uint32(len(v)))
-	for i, id := range v {
-		if i > 0 && id <= v[i-1] {
-			w.fail(field, "not strictly ascending")
+	for i := range *v {
+		if c.uint32("ids", &(*v)[i]); i > 0 && (*v)[i] <= (*v)[i-1] {
+			c.fail("ids", "not strictly ascending")
 			return
 		}
-		w.uint32(id)
 	}
-}
-
-// reader takes fields off b and remembers the first failure; after it, every
-// field reads as zero.
-type reader struct {
-	b   []byte
-	err error
-}
-
-func (r *reader) fail(field, format string, args ...any) {
-	if r.err == nil {
-		r.err = fmt.Errorf("%s: "+format, append([]any{field}, args...)...)
-	}
-	r.b = nil
-}
-
-func (r *reader) take(field string, n int) []byte {
-	if len(r.b) < n {
-		r.fail(field, "truncated")
-		return nil
-	}
-	v := r.b[:n:n]
-	r.b = r.b[n:]
-	return v
-}
-
-func (r *reader) uint8(field string) uint8 {
-	if v := r.take(field, 1); v != nil {
-		return v[0]
-	}
-	return 0
-}
-
-func (r *reader) uint32(field string) uint32 {
-	if v := r.take(field, 4); v != nil {
-		return binary.LittleEndian.Uint32(v)
-	}
-	return 0
-}
-
-func (r *reader) uint64(field string) uint64 {
-	if v := r.take(field, 8); v != nil {
-		return binary.LittleEndian.Uint64(v)
-	}
-	return 0
-}
-
-func (r *reader) bool(field string) bool {
-	v := r.uint8(field)
-	if v > 1 {
-		r.fail(field, "neither 0 nor 1")
-	}
-	return v == 1
-}
-
-func (r *reader) fixed(field string, dst []byte) { copy(dst, r.take(field, len(dst))) }
-
-// limited reads an integer of at most limit.
-func (r *reader) limited(field string, limit uint64) uint64 {
-	v := r.uint64(field)
-	if v > limit {
-		r.fail(field, "more than %d", limit)
-		return 0
-	}
-	return v
-}
-
-func (r *reader) bytes(field string, limit int) []byte {
-	n := r.uint32(field)
-	if uint64(n) > uint64(limit) {
-		r.fail(field, "%d bytes, more than %d", n, limit)
-		return nil
-	}
-	return r.take(field, int(n))
-}
-
-func (r *reader) name(field string) string {
-	s := string(r.bytes(field, MaxName))
-	if r.err == nil && !ValidName(s) {
-		r.fail(field, "not a name")
-	}
-	return s
-}
-
-func (r *reader) address(field string) string {
-	s := string(r.bytes(field, MaxAddress))
-	if r.err == nil && s != "" && !ValidAddress(s) {
-		r.fail(field, "not a HOST:PORT")
-		return ""
-	}
-	return s
-}
-
-func (r *reader) text(field string) string {
-	s := string(r.bytes(field, MaxText))
-	if !utf8.ValidString(s) {
-		r.fail(field, "not text")
-		return ""
-	}
-	return s
-}
-
-// positive reads a finite float64 above zero.
-func (r *reader) positive(field string) float64 {
-	v := math.Float64frombits(r.uint64(field))
-	if r.err == nil && !(v > 0 && !math.IsInf(v, 1)) {
-		r.fail(field, "not a positive number")
-	}
-	return v
-}
-
-// finite reads a finite float64 of 0 or more.
-func (r *reader) finite(field string) float64 {
-	v := math.Float64frombits(r.uint64(field))
-	if r.err == nil && !(v >= 0 && !math.IsInf(v, 1) && !math.Signbit(v)) {
-		r.fail(field, "not a number of 0 or more")
-	}
-	return v
-}
-
-func (r *reader) ids(field string) []uint32 {
-	n := int(r.uint32(field))
-	if n > MaxIDs {
-		r.fail(field, "%d, more than %d", n, MaxIDs)
-		return nil
-	}
-	b := r.take(field, 4*n)
-	if b == nil {
-		return nil
-	}
-	v := make([]uint32, n)
-	for i := range v {
-		v[i] = binary.LittleEndian.Uint32(b[4*i:])
-		if i > 0 && v[i] <= v[i-1] {
-			r.fail(field, "not strictly ascending")
-			return nil
-		}
-	}
-	return v
 }

@@ -1,9 +1,6 @@
 package wire
 
-import (
-	"fmt"
-	"math"
-)
+import "fmt"
 
 // Hello asks to join. The worker's name and session are the subject's.
 type Hello struct {
@@ -84,15 +81,19 @@ type Part struct {
 // Announcement is what the parts of a release have in common. Its signature
 // covers the parameters by their digest.
 func (m *Part) Announcement() []byte {
-	w := &writer{}
-	w.uint64(m.Term)
-	w.uint64(m.Sequence)
-	w.name("phase", m.Phase)
-	w.uint64(m.Step)
-	w.fixed(m.State[:])
-	w.fixed(m.Digest[:])
-	w.uint64(m.Total)
-	return w.b
+	c := &codec{}
+	m.announce(c)
+	return c.b
+}
+
+func (m *Part) announce(c *codec) {
+	c.uint64("term", &m.Term)
+	c.uint64("sequence", &m.Sequence)
+	c.name("phase", &m.Phase)
+	c.uint64("step", &m.Step)
+	c.fixed("state", m.State[:])
+	c.fixed("digest", m.Digest[:])
+	c.uint64("total", &m.Total)
 }
 
 // Ack returns credit for the parts of a release.
@@ -138,40 +139,29 @@ func (*Leave) kind() kind     { return kindLeave }
 func (*Refuse) kind() kind    { return kindRefuse }
 func (*End) kind() kind       { return kindEnd }
 
-func (m *Hello) encode(w *writer) {
-	w.name("device type", m.Kind)
-	w.fixed(m.Key[:])
-	w.address("ring address", m.Ring)
+func (m *Hello) code(c *codec) {
+	c.name("device type", &m.Kind)
+	c.fixed("key", m.Key[:])
+	c.address("ring address", &m.Ring)
 }
 
-func (m *Hello) decode(r *reader) {
-	m.Kind = r.name("device type")
-	r.fixed("key", m.Key[:])
-	m.Ring = r.address("ring address")
+func (m *Job) code(c *codec) {
+	c.fixed("run", m.Run[:])
+	c.heartbeatPeriod(&m.BeatEvery)
+	c.bytes("job", &m.Body, MaxJob)
 }
 
-func (m *Job) encode(w *writer) {
-	w.fixed(m.Run[:])
-	w.uint32(m.BeatEvery)
-	w.bytes("job", m.Body, MaxJob)
-}
-
-func (m *Job) decode(r *reader) {
-	r.fixed("run", m.Run[:])
-	m.BeatEvery = r.heartbeatPeriod()
-	m.Body = r.bytes("job", MaxJob)
-}
-
-func (r *reader) heartbeatPeriod() uint32 {
-	ms := r.uint32("heartbeat period")
-	if r.err == nil && (ms == 0 || ms > 60_000) {
-		r.fail("heartbeat period", "not 1 to 60000 ms")
+func (c *codec) heartbeatPeriod(ms *uint32) {
+	if c.uint32("heartbeat period", ms); c.reading && (*ms == 0 || *ms > 60_000) {
+		c.fail("heartbeat period", "not 1 to 60000 ms")
 	}
-	return ms
 }
 
-func (m *Ready) encode(w *writer) { w.uint64(math.Float64bits(m.Speed)) }
-func (m *Ready) decode(r *reader) { m.Speed = r.positive("speed") }
+func (m *Ready) code(c *codec) {
+	if c.speed(&m.Speed); c.reading && m.Speed == 0 {
+		c.fail("speed", "not a positive number")
+	}
+}
 
 func (m *Assign) kind() kind {
 	if m.Segments != 0 {
@@ -180,157 +170,79 @@ func (m *Assign) kind() kind {
 	return kindAssign
 }
 
-func (m *Assign) encode(w *writer) {
-	w.fixed(m.Run[:])
-	w.uint64(m.Term)
-	w.uint64(m.Generation)
-	w.uint32(m.Attempt)
-	w.uint64(m.Step)
-	w.name("phase", m.Phase)
-	w.fixed(m.State[:])
-	if m.Dim == 0 || m.Dim > MaxDim {
-		w.fail("coordinates", "%d, not 1 to %d", m.Dim, MaxDim)
+func (m *Assign) code(c *codec) {
+	c.fixed("run", m.Run[:])
+	c.uint64("term", &m.Term)
+	c.uint64("generation", &m.Generation)
+	c.uint32("attempt", &m.Attempt)
+	c.uint64("step", &m.Step)
+	c.name("phase", &m.Phase)
+	c.fixed("state", m.State[:])
+	if c.uint64("coordinates", &m.Dim); m.Dim == 0 || m.Dim > MaxDim {
+		c.fail("coordinates", "%d, not 1 to %d", m.Dim, MaxDim)
 	}
-	w.uint64(m.Dim)
-	if len(m.Ring) == 0 || len(m.Ring) > MaxRanks || int(m.Rank) >= len(m.Ring) {
-		w.fail("ring", "rank %d of %d", m.Rank, len(m.Ring))
+	c.uint32("rank", &m.Rank)
+	ranks := uint32(len(m.Ring))
+	if c.uint32("ring", &ranks); ranks > MaxRanks || m.Rank >= ranks {
+		c.fail("ring", "rank %d of %d", m.Rank, ranks)
 	}
-	w.uint32(m.Rank)
-	w.uint32(uint32(len(m.Ring)))
-	for i, name := range m.Ring {
-		if i > 0 && name <= m.Ring[i-1] {
-			w.fail("ring", "names not ascending")
+	for i := 0; i < int(ranks) && c.err == nil; i++ {
+		if c.reading {
+			m.Ring = append(m.Ring, "")
 		}
-		w.name("ring", name)
+		if c.name("ring", &m.Ring[i]); i > 0 && m.Ring[i] <= m.Ring[i-1] {
+			c.fail("ring", "names not ascending")
+		}
 	}
 	if m.Segments != 0 {
-		if int(m.Segments) >= len(m.Ring) {
-			w.fail("segments", "%d for %d ranks", m.Segments, len(m.Ring))
+		if c.uint32("segments", &m.Segments); m.Segments == 0 || m.Segments >= ranks {
+			c.fail("segments", "%d for %d ranks", m.Segments, ranks)
 		}
-		w.uint32(m.Segments)
 	}
-	w.uint64(m.Prekey)
-	w.fixed(m.Key[:])
-	w.fixed(m.Signature[:])
-	m.Previous.encode(w)
-	m.Next.encode(w)
-	w.bytes("share", m.Box, MaxShare)
+	c.uint64("prekey", &m.Prekey)
+	c.fixed("key", m.Key[:])
+	c.fixed("signature", m.Signature[:])
+	m.Previous.code(c)
+	m.Next.code(c)
+	c.bytes("share", &m.Box, MaxShare)
 }
 
-func (m *Assign) decode(r *reader) {
-	r.fixed("run", m.Run[:])
-	m.Term = r.uint64("term")
-	m.Generation = r.uint64("generation")
-	m.Attempt = r.uint32("attempt")
-	m.Step = r.uint64("step")
-	m.Phase = r.name("phase")
-	r.fixed("state", m.State[:])
-	m.Dim = r.limited("coordinates", MaxDim)
-	if r.err == nil && m.Dim == 0 {
-		r.fail("coordinates", "none")
-	}
-	m.Rank = r.uint32("rank")
-	n := r.uint32("ring")
-	if n > MaxRanks || m.Rank >= n {
-		r.fail("ring", "rank %d of %d", m.Rank, n)
-		return
-	}
-	for i := range int(n) {
-		name := r.name("ring")
-		if r.err == nil && i > 0 && name <= m.Ring[i-1] {
-			r.fail("ring", "names not ascending")
-		}
-		if r.err != nil {
-			return
-		}
-		m.Ring = append(m.Ring, name)
-	}
-	if m.Segments != 0 {
-		if m.Segments = r.uint32("segments"); m.Segments == 0 || m.Segments >= n {
-			r.fail("segments", "%d for %d ranks", m.Segments, n)
-		}
-	}
-	m.Prekey = r.uint64("prekey")
-	r.fixed("key", m.Key[:])
-	r.fixed("signature", m.Signature[:])
-	m.Previous.decode(r)
-	m.Next.decode(r)
-	m.Box = r.bytes("share", MaxShare)
+func (m *Abort) code(c *codec) {
+	c.uint64("term", &m.Term)
+	c.uint64("generation", &m.Generation)
 }
 
-func (m *Abort) encode(w *writer) { w.uint64(m.Term); w.uint64(m.Generation) }
-func (m *Abort) decode(r *reader) {
-	m.Term = r.uint64("term")
-	m.Generation = r.uint64("generation")
-}
-
-func (m *Part) encode(w *writer) {
-	w.uint64(m.Term)
-	w.uint64(m.Sequence)
-	w.name("phase", m.Phase)
-	w.uint64(m.Step)
-	w.fixed(m.State[:])
-	w.fixed(m.Digest[:])
+func (m *Part) code(c *codec) {
+	m.announce(c)
+	c.uint64("offset", &m.Offset)
+	c.bytes("parameters", &m.Data, PartSize)
+	c.fixed("signature", m.Signature[:])
 	if m.Total > MaxParameters || m.Offset > m.Total || uint64(len(m.Data)) > m.Total-m.Offset {
-		w.fail("parameters", "%d bytes, at most %d", m.Total, uint64(MaxParameters))
-	}
-	w.uint64(m.Total)
-	w.uint64(m.Offset)
-	w.bytes("parameters", m.Data, PartSize)
-	w.fixed(m.Signature[:])
-}
-
-func (m *Part) decode(r *reader) {
-	m.Term = r.uint64("term")
-	m.Sequence = r.uint64("sequence")
-	m.Phase = r.name("phase")
-	m.Step = r.uint64("step")
-	r.fixed("state", m.State[:])
-	r.fixed("digest", m.Digest[:])
-	m.Total = r.limited("parameters", MaxParameters)
-	m.Offset = r.limited("offset", m.Total)
-	m.Data = r.bytes("parameters", PartSize)
-	r.fixed("signature", m.Signature[:])
-	if r.err == nil && uint64(len(m.Data)) > m.Total-m.Offset {
-		r.fail("parameters", "beyond their end")
+		c.fail("parameters", "%d bytes, at most %d", m.Total, uint64(MaxParameters))
 	}
 }
 
-func (m *Ack) encode(w *writer) {
-	w.uint64(m.Sequence)
-	w.uint64(m.Bytes)
-	w.bool(m.Loaded)
-	w.uint64(math.Float64bits(m.Speed))
+func (m *Ack) code(c *codec) {
+	c.uint64("sequence", &m.Sequence)
+	if c.uint64("bytes", &m.Bytes); c.reading && m.Bytes > MaxParameters {
+		c.fail("bytes", "more than %d", uint64(MaxParameters))
+	}
+	c.bool("loaded", &m.Loaded)
+	c.speed(&m.Speed)
 }
 
-func (m *Ack) decode(r *reader) {
-	m.Sequence = r.uint64("sequence")
-	m.Bytes = r.limited("bytes", MaxParameters)
-	m.Loaded = r.bool("loaded")
-	m.Speed = r.finite("speed")
+func (m *Heartbeat) code(c *codec) { c.uint64("count", &m.Count) }
+
+func (m *Failed) code(c *codec) {
+	c.uint64("generation", &m.Generation)
+	c.reason(&m.Reason)
 }
 
-func (m *Heartbeat) encode(w *writer) { w.uint64(m.Count) }
-func (m *Heartbeat) decode(r *reader) { m.Count = r.uint64("count") }
+func (m *Leave) code(c *codec) { c.reason(&m.Reason) }
 
-func (m *Failed) encode(w *writer) { w.uint64(m.Generation); w.text("reason", m.Reason) }
-func (m *Failed) decode(r *reader) {
-	m.Generation = r.uint64("generation")
-	m.Reason = r.text("reason")
+func (m *Refuse) code(c *codec) {
+	c.bool("rejoin", &m.Rejoin)
+	c.reason(&m.Reason)
 }
 
-func (m *Leave) encode(w *writer) { w.text("reason", m.Reason) }
-func (m *Leave) decode(r *reader) { m.Reason = r.text("reason") }
-
-func (m *Refuse) encode(w *writer) {
-	w.bool(m.Rejoin)
-	w.text("reason", m.Reason)
-}
-
-func (m *Refuse) decode(r *reader) {
-	m.Rejoin = r.bool("rejoin")
-	m.Reason = r.text("reason")
-}
-
-func (m *End) encode(*writer) {}
-func (m *End) decode(*reader) {}
+func (m *End) code(*codec) {}

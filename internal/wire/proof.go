@@ -20,30 +20,16 @@ type Proof struct {
 func (*Challenge) kind() kind { return kindChallenge }
 func (*Proof) kind() kind     { return kindProof }
 
-func (m *Challenge) encode(w *writer) {
-	w.fixed(m.Nonce[:])
-	w.uint32(m.BeatEvery)
-	w.bool(m.Inquiry)
-	w.bytes("challenge", m.Body, MaxJob)
+func (m *Challenge) code(c *codec) {
+	c.fixed("nonce", m.Nonce[:])
+	c.heartbeatPeriod(&m.BeatEvery)
+	c.bool("inquiry", &m.Inquiry)
+	c.bytes("challenge", &m.Body, MaxJob)
 }
 
-func (m *Challenge) decode(r *reader) {
-	r.fixed("nonce", m.Nonce[:])
-	m.BeatEvery = r.heartbeatPeriod()
-	m.Inquiry = r.bool("inquiry")
-	m.Body = r.bytes("challenge", MaxJob)
-}
-
-func (m *Proof) encode(w *writer) {
-	w.fixed(m.Nonce[:])
-	w.fixed(m.MAC[:])
-	w.fixed(m.Padding[:])
-	w.text("reason", m.Reason)
-}
-
-func (m *Proof) decode(r *reader) {
-	r.fixed("nonce", m.Nonce[:])
-	r.fixed("MAC", m.MAC[:])
-	r.fixed("padding", m.Padding[:])
-	m.Reason = r.text("reason")
+func (m *Proof) code(c *codec) {
+	c.fixed("nonce", m.Nonce[:])
+	c.fixed("MAC", m.MAC[:])
+	c.fixed("padding", m.Padding[:])
+	c.reason(&m.Reason)
 }

@@ -2,6 +2,8 @@ package wire
 
 import (
 	"encoding/binary"
+	"fmt"
+	"math"
 	"slices"
 )
 
@@ -48,81 +50,47 @@ func (*Sealed) kind() kind  { return kindSealed }
 func (*Welcome) kind() kind { return kindWelcome }
 func (*Prekey) kind() kind  { return kindPrekey }
 
-func (w *writer) chain(v [][]byte) {
-	if len(v) > maxChain {
-		w.fail("certificates", "%d, more than %d", len(v), maxChain)
+func (c *codec) chain(v *[][]byte) {
+	n := uint8(min(len(*v), math.MaxUint8))
+	if c.uint8("certificates", &n); n > maxChain {
+		c.fail("certificates", "%d, more than %d", n, maxChain)
 		return
 	}
-	w.uint8(uint8(len(v)))
-	for _, der := range v {
-		w.bytes("certificate", der, maxCertificate)
+	for i := range n {
+		if c.reading {
+			*v = append(*v, nil)
+		}
+		c.bytes("certificate", &(*v)[i], maxCertificate)
 	}
 }
 
-func (r *reader) chain() (v [][]byte) {
-	n := int(r.uint8("certificates"))
-	if n > maxChain {
-		r.fail("certificates", "%d, more than %d", n, maxChain)
-		return nil
-	}
-	for range n {
-		v = append(v, r.bytes("certificate", maxCertificate))
-	}
-	return v
+func (m *Signed) code(c *codec) {
+	c.chain(&m.Chain)
+	c.bytes("signed message", &m.Body, MaxMessage)
+	c.fixed("signature", m.Signature[:])
 }
 
-func (m *Signed) encode(w *writer) {
-	w.chain(m.Chain)
-	w.bytes("signed message", m.Body, MaxMessage)
-	w.fixed(m.Signature[:])
+func (m *Sealed) code(c *codec) {
+	c.uint64("count", &m.Count)
+	c.bytes("sealed message", &m.Body, MaxMessage)
 }
 
-func (m *Signed) decode(r *reader) {
-	m.Chain = r.chain()
-	m.Body = r.bytes("signed message", MaxMessage)
-	r.fixed("signature", m.Signature[:])
+func (m *Welcome) code(c *codec) {
+	c.fixed("worker's key", m.Worker[:])
+	c.fixed("key", m.Key[:])
 }
 
-func (m *Sealed) encode(w *writer) {
-	w.uint64(m.Count)
-	w.bytes("sealed message", m.Body, MaxMessage)
+func (m *Prekey) code(c *codec) {
+	c.uint64("index", &m.Index)
+	c.fixed("key", m.Key[:])
+	c.fixed("signature", m.Signature[:])
 }
 
-func (m *Sealed) decode(r *reader) {
-	m.Count = r.uint64("count")
-	m.Body = r.bytes("sealed message", MaxMessage)
-}
-
-func (m *Welcome) encode(w *writer) { w.fixed(m.Worker[:]); w.fixed(m.Key[:]) }
-func (m *Welcome) decode(r *reader) {
-	r.fixed("worker's key", m.Worker[:])
-	r.fixed("key", m.Key[:])
-}
-
-func (m *Prekey) encode(w *writer) {
-	w.uint64(m.Index)
-	w.fixed(m.Key[:])
-	w.fixed(m.Signature[:])
-}
-
-func (m *Prekey) decode(r *reader) {
-	m.Index = r.uint64("index")
-	r.fixed("key", m.Key[:])
-	r.fixed("signature", m.Signature[:])
-}
-
-func (n *Neighbour) encode(w *writer) {
-	w.chain(n.Chain)
-	w.name("session", n.Session)
-	n.Prekey.encode(w)
-	w.address("neighbour's address", n.Address)
-}
-
-func (n *Neighbour) decode(r *reader) {
-	n.Chain = r.chain()
-	n.Session = r.name("session")
-	n.Prekey.decode(r)
-	n.Address = r.address("neighbour's address")
+func (n *Neighbour) code(c *codec) {
+	c.chain(&n.Chain)
+	c.name("session", &n.Session)
+	n.Prekey.code(c)
+	c.address("neighbour's address", &n.Address)
 }
 
 // Share is what is private of an assignment: the ids are those of sampled
@@ -146,31 +114,30 @@ func EncodeShare(s *Share, room int) ([]byte, error) {
 	if room < 0 || room > MaxIDs {
 		room = MaxIDs
 	}
-	w := &writer{b: make([]byte, 0, shareHead+4*room)}
-	w.fixed(s.DrawKey[:])
 	if len(s.IDs) > room {
-		w.fail("ids", "more than the %d that a step of this mechanism has room for; is the declared size of the data set far too low?", room)
-		clear(w.b)
-		return nil, w.err
+		return nil, fmt.Errorf("ids: more than the %d that a step of this mechanism has room for; is the declared size of the data set far too low?", room)
 	}
-	w.ids("ids", s.IDs)
-	if w.err != nil {
-		clear(w.b)
-		return nil, w.err
+	c := &codec{b: make([]byte, 0, shareHead+4*room)}
+	if s.code(c); c.err != nil {
+		clear(c.b)
+		return nil, c.err
 	}
-	return w.b[:cap(w.b)], nil
+	return c.b[:cap(c.b)], nil
 }
 
 // DecodeShare reads what EncodeShare wrote; nothing of the result points into b.
 func DecodeShare(b []byte) (*Share, error) {
-	r := &reader{b: b}
-	s := &Share{}
-	r.fixed("draw key", s.DrawKey[:])
-	s.IDs = r.ids("ids")
-	if slices.ContainsFunc(r.b, func(b byte) bool { return b != 0 }) {
-		r.fail("padding", "not zero")
+	c, s := &codec{b: b, reading: true}, &Share{}
+	s.code(c)
+	if slices.ContainsFunc(c.b, func(b byte) bool { return b != 0 }) {
+		c.fail("padding", "not zero")
 	}
-	return s, r.err
+	return s, c.err
+}
+
+func (s *Share) code(c *codec) {
+	c.fixed("draw key", s.DrawKey[:])
+	c.ids(&s.IDs)
 }
 
 // AppendParts joins byte strings so that no two lists of them give the same.

@@ -85,58 +85,33 @@ const (
 // Message is one of the control messages of this package.
 type Message interface {
 	kind() kind
-	encode(*writer)
-	decode(*reader)
+	code(*codec)
 }
 
-func blank(k kind) Message {
-	switch k {
-	case kindHello:
-		return new(Hello)
-	case kindJob:
-		return new(Job)
-	case kindReady:
-		return new(Ready)
-	case kindAssign:
-		return new(Assign)
-	case kindAssignSegments:
-		return &Assign{Segments: 1} // not 0, so that decode reads it
-	case kindAbort:
-		return new(Abort)
-	case kindPart:
-		return new(Part)
-	case kindAck:
-		return new(Ack)
-	case kindHeartbeat:
-		return new(Heartbeat)
-	case kindFailed:
-		return new(Failed)
-	case kindLeave:
-		return new(Leave)
-	case kindRefuse:
-		return new(Refuse)
-	case kindEnd:
-		return new(End)
-	case kindSigned:
-		return new(Signed)
-	case kindSealed:
-		return new(Sealed)
-	case kindWelcome:
-		return new(Welcome)
-	case kindPrekey:
-		return new(Prekey)
-	case kindWork:
-		return new(Work)
-	case kindWorkAbort:
-		return new(WorkAbort)
-	case kindResult:
-		return new(Result)
-	case kindChallenge:
-		return new(Challenge)
-	case kindProof:
-		return new(Proof)
-	}
-	return nil
+// blanks makes an empty message of each kind.
+var blanks = map[kind]func() Message{
+	kindHello:          func() Message { return new(Hello) },
+	kindJob:            func() Message { return new(Job) },
+	kindReady:          func() Message { return new(Ready) },
+	kindAssign:         func() Message { return new(Assign) },
+	kindAbort:          func() Message { return new(Abort) },
+	kindPart:           func() Message { return new(Part) },
+	kindAck:            func() Message { return new(Ack) },
+	kindHeartbeat:      func() Message { return new(Heartbeat) },
+	kindFailed:         func() Message { return new(Failed) },
+	kindLeave:          func() Message { return new(Leave) },
+	kindRefuse:         func() Message { return new(Refuse) },
+	kindEnd:            func() Message { return new(End) },
+	kindSigned:         func() Message { return new(Signed) },
+	kindSealed:         func() Message { return new(Sealed) },
+	kindWelcome:        func() Message { return new(Welcome) },
+	kindPrekey:         func() Message { return new(Prekey) },
+	kindWork:           func() Message { return new(Work) },
+	kindWorkAbort:      func() Message { return new(WorkAbort) },
+	kindResult:         func() Message { return new(Result) },
+	kindAssignSegments: func() Message { return &Assign{Segments: 1} }, // not 0, so that code reads it
+	kindChallenge:      func() Message { return new(Challenge) },
+	kindProof:          func() Message { return new(Proof) },
 }
 
 // Encode returns m's one encoding, or an error that names the field which is
@@ -148,21 +123,19 @@ type Encoder struct{ buffer []byte }
 
 // Encode is like the function Encode.
 func (e *Encoder) Encode(m Message) ([]byte, error) {
-	w := &writer{b: slices.Grow(e.buffer[:0], 256)}
-	w.uint32(magic)
-	w.uint16(Oldest)
-	w.uint8(uint8(m.kind()))
-	w.uint8(0)
-	m.encode(w)
-	w.uint32(crc32.Checksum(w.b, castagnoli))
-	if w.err == nil && len(w.b) > MaxMessage {
-		w.fail("message", "%d bytes, more than %d", len(w.b), MaxMessage)
+	b := binary.LittleEndian.AppendUint32(slices.Grow(e.buffer[:0], 256), magic)
+	b = binary.LittleEndian.AppendUint16(b, Oldest)
+	c := &codec{b: append(b, uint8(m.kind()), 0)}
+	m.code(c)
+	b = binary.LittleEndian.AppendUint32(c.b, crc32.Checksum(c.b, castagnoli))
+	if len(b) > MaxMessage {
+		c.fail("message", "%d bytes, more than %d", len(b), MaxMessage)
 	}
-	if w.err != nil {
-		return nil, w.err
+	if c.err != nil {
+		return nil, c.err
 	}
-	e.buffer = w.b
-	return w.b, nil
+	e.buffer = b
+	return b, nil
 }
 
 // Decode reads one message. Byte strings of the result point into b.
@@ -180,17 +153,17 @@ func Decode(b []byte) (Message, error) {
 	if crc32.Checksum(body, castagnoli) != binary.LittleEndian.Uint32(b[len(body):]) {
 		return nil, errors.New("a message was damaged on its way: its checksum is wrong")
 	}
-	m := blank(kind(b[6]))
-	if m == nil || b[7] != 0 {
+	blank := blanks[kind(b[6])]
+	if blank == nil || b[7] != 0 {
 		return nil, fmt.Errorf("a message of unknown kind %d", b[6])
 	}
-	r := &reader{b: body[preamble:]}
-	m.decode(r)
-	if r.err == nil && len(r.b) != 0 {
-		r.fail("end", "%d bytes too many", len(r.b))
+	m, c := blank(), &codec{b: body[preamble:], reading: true}
+	m.code(c)
+	if len(c.b) != 0 {
+		c.fail("end", "%d bytes too many", len(c.b))
 	}
-	if r.err != nil {
-		return nil, fmt.Errorf("a message of kind %d: %w", b[6], r.err)
+	if c.err != nil {
+		return nil, fmt.Errorf("a message of kind %d: %w", b[6], c.err)
 	}
 	return m, nil
 }

@@ -79,7 +79,7 @@ func TestEveryKindRoundTrips(t *testing.T) {
 		seen[m.kind()] = true
 	}
 	for k := kind(0); k < 255; k++ {
-		if (blank(k) != nil) != seen[k] {
+		if (blanks[k] != nil) != seen[k] {
 			t.Errorf("kind %d is decoded but has no example, or the reverse", k)
 		}
 	}

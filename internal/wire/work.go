@@ -48,40 +48,23 @@ func (*Work) kind() kind      { return kindWork }
 func (*WorkAbort) kind() kind { return kindWorkAbort }
 func (*Result) kind() kind    { return kindResult }
 
-func (m *Work) encode(w *writer) {
-	w.uint64(m.Term)
-	w.uint64(m.ID)
-	w.name("phase", m.Phase)
-	w.fixed(m.State[:])
-	w.bytes("work", m.Body, MaxWork)
+func (m *Work) code(c *codec) {
+	c.uint64("term", &m.Term)
+	c.uint64("piece", &m.ID)
+	c.name("phase", &m.Phase)
+	c.fixed("state", m.State[:])
+	c.bytes("work", &m.Body, MaxWork)
 }
 
-func (m *Work) decode(r *reader) {
-	m.Term = r.uint64("term")
-	m.ID = r.uint64("piece")
-	m.Phase = r.name("phase")
-	r.fixed("state", m.State[:])
-	m.Body = r.bytes("work", MaxWork)
+func (m *WorkAbort) code(c *codec) {
+	c.uint64("term", &m.Term)
+	c.uint64("piece", &m.ID)
 }
 
-func (m *WorkAbort) encode(w *writer) { w.uint64(m.Term); w.uint64(m.ID) }
-func (m *WorkAbort) decode(r *reader) {
-	m.Term = r.uint64("term")
-	m.ID = r.uint64("piece")
-}
-
-func (m *Result) encode(w *writer) {
-	w.uint64(m.Term)
-	w.uint64(m.ID)
-	w.bool(m.Failed)
-	w.bytes("result", m.Body, MaxWork)
-	w.text("reason", m.Reason)
-}
-
-func (m *Result) decode(r *reader) {
-	m.Term = r.uint64("term")
-	m.ID = r.uint64("piece")
-	m.Failed = r.bool("failed")
-	m.Body = r.bytes("result", MaxWork)
-	m.Reason = r.text("reason")
+func (m *Result) code(c *codec) {
+	c.uint64("term", &m.Term)
+	c.uint64("piece", &m.ID)
+	c.bool("failed", &m.Failed)
+	c.bytes("result", &m.Body, MaxWork)
+	c.reason(&m.Reason)
 }
