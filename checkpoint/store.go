@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -109,19 +110,13 @@ func (s *Store) put(pieces [][]byte, path func() string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.fill(f, pieces); err != nil {
-		discard(f)
-		return err
+	if err = cmp.Or(s.fill(f, pieces), f.Close()); err == nil {
+		_, err = s.check("rename")
 	}
-	if err := f.Close(); err != nil {
-		os.Remove(f.Name())
-		return err
+	if err == nil {
+		err = disk.Rename(f.Name(), path())
 	}
-	if _, err := s.check("rename"); err != nil {
-		os.Remove(f.Name())
-		return err
-	}
-	if err := disk.Rename(f.Name(), path()); err != nil {
+	if err != nil {
 		os.Remove(f.Name())
 		return err
 	}

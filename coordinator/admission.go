@@ -69,7 +69,7 @@ func (c *Coordinator) proposeAs(kind string, e ledger.Entry) error {
 // makeSecrets makes the run's key, durable on a majority of replicas before
 // anything is planned with it.
 func (c *Coordinator) makeSecrets(ctx context.Context) (err error) {
-	if !c.ledger.alone() {
+	if !c.ledger.single {
 		return c.agreeOnSecrets(ctx)
 	}
 	key, err := c.newKey()
@@ -112,7 +112,7 @@ func (c *Coordinator) recallSecrets(ctx context.Context) (err error) {
 	case c.opt.TestSeed != nil:
 		c.secrets = testSecrets(*c.opt.TestSeed)
 		return nil
-	case c.ledger.alone():
+	case c.ledger.single:
 		c.secrets, err = readKey(c.opt.StateDir, c.run)
 		return err
 	}
@@ -236,10 +236,8 @@ func (c *Coordinator) place(ctx context.Context, a ledger.Admit) (*placement, er
 func (p *placement) findVersion(ctx context.Context, view ledger.View, c *Coordinator) error {
 	o := c.opt
 	owner, known := view.Domain(p.admit.Domain)
-	versions := 0
-	for _, d := range view.Domains {
-		versions += len(d.Versions)
-	}
+	all := versionsOf(view)
+	versions := len(all)
 	switch {
 	case o.Run.Public && versions == 0:
 		return nil
@@ -253,10 +251,6 @@ func (p *placement) findVersion(ctx context.Context, view ledger.View, c *Coordi
 			return fmt.Errorf("data domain %q is not registered in the cluster's ledger; register it with '%s --cluster HOST:PORT'", p.admit.Domain, register)
 		}
 		return fmt.Errorf("data domain %q is not registered in %s; register it with '%s --state %s', or name the right folder with --state", p.admit.Domain, o.StateDir, register, terminal.Quote(o.StateDir))
-	}
-	var all []ledger.VersionID
-	for _, d := range view.Domains {
-		all = append(all, d.Versions...)
 	}
 	err := c.store.shareTags(ctx, all...)
 	if err != nil {

@@ -242,13 +242,11 @@ func (mig *migration) copyFiles() error {
 	if err := mig.copyPrivate(tagsKey); err != nil {
 		return err
 	}
-	for _, d := range mig.view.Domains {
-		for _, v := range d.Versions {
-			// Of a version that a process did not come to confirm the tags lie beside.
-			for _, name := range []string{tagsPath(v), tagsPath(v) + tagsPending} {
-				if err := mig.copyFile(name, name); err != nil {
-					return err
-				}
+	for _, v := range versionsOf(mig.view) {
+		// Of a version that a process did not come to confirm the tags lie beside.
+		for _, name := range []string{tagsPath(v), tagsPath(v) + tagsPending} {
+			if err := mig.copyFile(name); err != nil {
+				return err
 			}
 		}
 	}
@@ -290,7 +288,7 @@ func (mig *migration) copyRun(r ledger.RunView) error {
 					continue // damaged: nobody can use it
 				}
 				name := path.Join(where, filepath.Base(store.Path(ref)))
-				if err := mig.copyFile(name, name); err != nil {
+				if err := mig.copyFile(name); err != nil {
 					return err
 				}
 				if where == files.checkpointsPath {
@@ -321,8 +319,8 @@ func (mig *migration) there(name string) string {
 }
 
 // copyFile copies a file, if there is one, durably and for this user alone.
-func (mig *migration) copyFile(from, to string) error {
-	source, err := os.Open(filepath.Join(mig.from.State, filepath.FromSlash(from)))
+func (mig *migration) copyFile(name string) error {
+	source, err := os.Open(filepath.Join(mig.from.State, filepath.FromSlash(name)))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -330,10 +328,10 @@ func (mig *migration) copyFile(from, to string) error {
 		return err
 	}
 	defer source.Close()
-	if err := checkpoint.MakeDirectory(filepath.Dir(mig.there(to))); err != nil {
+	if err := checkpoint.MakeDirectory(filepath.Dir(mig.there(name))); err != nil {
 		return err
 	}
-	f, err := os.OpenFile(mig.there(to), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	f, err := os.OpenFile(mig.there(name), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
@@ -341,7 +339,7 @@ func (mig *migration) copyFile(from, to string) error {
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	return disk.SyncFolder(filepath.Dir(mig.there(to)))
+	return disk.SyncFolder(filepath.Dir(mig.there(name)))
 }
 
 // found makes the cluster's log of the site's ledger and what must be known of its
@@ -428,10 +426,8 @@ func (s *Store) Began(run jobs.ID, config jobs.Hash) bool {
 // lie on this disk: it under-counts.
 func unknownVersion(stateDir string, view ledger.View) error {
 	var known [][16]byte
-	for _, d := range view.Domains {
-		for _, v := range d.Versions {
-			known = append(known, v)
-		}
+	for _, v := range versionsOf(view) {
+		known = append(known, v)
 	}
 	path, err := tags.Unknown(stateDir, known)
 	if err == nil && path != "" {

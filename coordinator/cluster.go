@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -110,9 +111,8 @@ func (s *Store) Leads() (term uint64, leading bool) { return s.ledger.leads() }
 // caller calls stop.
 func (s *Store) WhileLeading(ctx context.Context, term uint64) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
+	var watching sync.WaitGroup
+	watching.Go(func() {
 		for {
 			changed := s.Watch()
 			if now, leads := s.Leads(); !leads || now != term {
@@ -125,16 +125,16 @@ func (s *Store) WhileLeading(ctx context.Context, term uint64) (_ context.Contex
 			case <-changed:
 			}
 		}
-	}()
+	})
 	return ctx, func() {
 		cancel()
-		<-ended
+		watching.Wait()
 	}
 }
 
 // Watch returns a channel that is closed at the next change of what is replicated
 // or of who leads.
-func (s *Store) Watch() <-chan struct{} { return s.ledger.watch() }
+func (s *Store) Watch() <-chan struct{} { return s.ledger.fsm.watch() }
 
 // Jobs is the cluster's state beside the ledger.
 func (s *Store) Jobs() jobs.View { return s.ledger.fsm.jobsView() }
@@ -255,17 +255,13 @@ func (s *Store) KeyTags(ctx context.Context) error {
 	if err := s.shareTags(ctx); err != nil {
 		return err
 	}
-	versions := 0
-	for _, d := range s.View().Domains {
-		versions += len(d.Versions)
-	}
-	_, err := tags.Open(s.stateDir, versions)
+	_, err := tags.Open(s.stateDir, len(versionsOf(s.View())))
 	return err
 }
 
 // shareTags brings the key and the tags of these versions here.
 func (s *Store) shareTags(ctx context.Context, versions ...ledger.VersionID) error {
-	if s.ledger.alone() {
+	if s.ledger.single {
 		return nil
 	}
 	if _, err := s.Agree(ctx, tagsKey, randomKey); err != nil {
@@ -284,7 +280,7 @@ func tagsPath(v ledger.VersionID) string { return "domains/" + v.String() + ".ta
 
 // publishTags copies the prepared tags of a version to a majority of replicas.
 func (s *Store) publishTags(ctx context.Context, term uint64, v ledger.VersionID) error {
-	if s.ledger.alone() {
+	if s.ledger.single {
 		return nil
 	}
 	path := tagsPath(v) + tagsPending

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"slices"
 
 	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/sites"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // Coordinator holds one run and the site's ledger. Its methods are for one
@@ -60,12 +60,12 @@ func Open(ctx context.Context, o Options) (_ *Coordinator, err error) {
 // enter brings the run into the ledger, or finds that it is there as it is.
 func (c *Coordinator) enter(ctx context.Context) error {
 	for {
-		changed := c.ledger.watch()
+		changed := c.store.Watch()
 		term, leading := c.ledger.leads()
 		if leading {
 			err := c.enterLeading(ctx, term)
 			overtaken := errors.Is(err, ledger.ErrStale) // what admit found out does not hold any more
-			if !overtaken && (c.ledger.alone() || !MayHaveMoved(err)) {
+			if !overtaken && (c.ledger.single || !MayHaveMoved(err)) {
 				return err
 			}
 			if err := pause(ctx, leadAgain); err != nil {
@@ -112,17 +112,13 @@ func (c *Coordinator) checkFiles() error {
 			}
 		}
 	}
-	_, admitted := view.Run(c.run)
-	if _, err := os.Stat(runFolder(c.opt.StateDir, c.run)); err == nil && !admitted {
-		return c.unknownRun()
-	}
-	if !admitted && c.opt.Resume {
-		return c.unknownRun()
+	if _, admitted := view.Run(c.run); !admitted {
+		if c.opt.Resume || disk.Exists(runFolder(c.opt.StateDir, c.run)) {
+			return c.unknownRun()
+		}
+		return nil
 	}
 	for _, m := range c.opt.Run.Phases {
-		if !admitted {
-			break
-		}
 		files, err := openPhaseFiles(c.store.replicas, c.run, m.Phase)
 		if err != nil {
 			return err

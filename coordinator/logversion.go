@@ -52,7 +52,7 @@ const goneAfter = 10 * time.Minute
 
 // LogIsCurrent reports whether the log may hold everything that this program writes.
 func (s *Store) LogIsCurrent() bool {
-	return s.ledger.alone() || s.Jobs().LogVersion() >= s.ledger.fsm.others.Self().Reads
+	return s.ledger.single || s.Jobs().LogVersion() >= s.ledger.fsm.others.Self().Reads
 }
 
 // RequireLogVersion raises the log to this program's version, for good. The leader calls it before

@@ -164,15 +164,14 @@ func (l *phaseLoop) follow(ctx context.Context, changed <-chan struct{}) (err er
 // waitToFollow waits before the next attempt to come to where the log is.
 // What the leader publishes meanwhile is durable here and counts.
 func (l *phaseLoop) waitToFollow(ctx context.Context) error {
-	again := time.NewTimer(followAgain)
-	defer again.Stop()
+	again := time.After(followAgain)
 	for {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%w: %w", ErrStopped, ctx.Err())
 		case p := <-l.Pushes:
 			p.Answer <- nil
-		case <-again.C:
+		case <-again:
 			return nil
 		}
 	}

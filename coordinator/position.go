@@ -22,7 +22,9 @@ func CheckpointFolder(stateDir string, run ledger.RunID, phase string) string {
 // NewSecret gives a run that was restored a secret of its own, before anything
 // is planned with it.
 func NewSecret(stateDir string, run ledger.RunID) error {
-	s, err := makeKey(stateDir, run)
+	key, _ := randomKey() // never fails
+	defer clear(key)
+	s, err := writeKey(stateDir, run, key)
 	if err == nil {
 		clear(s.key[:])
 	}

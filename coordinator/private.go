@@ -2,16 +2,15 @@ package coordinator
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"os"
 	"path"
 	"path/filepath"
 	"strings"
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // SweepKeys destroys what is left here of secrets of runs that are over: of a run
@@ -49,17 +48,13 @@ func (s *Store) Gather(ctx context.Context) error {
 		if !needed[a.Path] {
 			continue
 		}
-		b, err := os.ReadFile(filepath.Join(s.stateDir, filepath.FromSlash(a.Path)))
-		here := err == nil && sha256.Sum256(b) == [32]byte(a.Hash)
-		clear(b)
-		if !here {
+		b, _ := readAgreed(filepath.Join(s.stateDir, filepath.FromSlash(a.Path)), a.Hash)
+		if clear(b); b == nil {
 			missing = append(missing, s.replicas.FetchPrivate(ctx, a.Path, a.Hash))
 		}
 	}
-	for _, d := range s.View().Domains {
-		for _, v := range d.Versions {
-			missing = append(missing, s.fetchTags(ctx, v))
-		}
+	for _, v := range versionsOf(s.View()) {
+		missing = append(missing, s.fetchTags(ctx, v))
 	}
 	if err := errors.Join(missing...); err != nil {
 		return fmt.Errorf("files are on no replica in reach: %s", strings.ReplaceAll(err.Error(), "\n", "; "))
@@ -110,10 +105,8 @@ func (s *Store) gatherCarried(ctx context.Context, r ledger.RunView) error {
 // fetchTags brings the tags of a version here, if they are not.
 func (s *Store) fetchTags(ctx context.Context, v ledger.VersionID) error {
 	name := tagsPath(v)
-	for _, here := range []string{name, name + tagsPending} {
-		if _, err := os.Stat(filepath.Join(s.stateDir, here)); err == nil {
-			return nil
-		}
+	if disk.Exists(s.stateDir, name) || disk.Exists(s.stateDir, name+tagsPending) {
+		return nil
 	}
 	err := s.replicas.FetchPrivate(ctx, name, jobs.Hash{})
 	if err != nil {

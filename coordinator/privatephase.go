@@ -64,7 +64,7 @@ func newPrivatePhase(c *Coordinator, p Phase, index int, observe func(Progress))
 }
 
 func (s *privatePhase) keepUp(ctx context.Context, _ bool) (done bool, err error) {
-	if err := s.catchUp(ctx, s.c.ledger.alone()); err != nil {
+	if err := s.catchUp(ctx, s.c.ledger.single); err != nil {
 		return false, err
 	}
 	view := s.phaseView()

@@ -72,20 +72,18 @@ func (s *privatePhase) announceShort() {
 
 // propose turns the core's proposal into an entry on the ledger's head.
 func (s *privatePhase) propose(effect core.Effect) ([]core.Event, error) {
-	alone := s.c.ledger.alone()
+	alone := s.c.ledger.single
 	if !alone && s.Deposed() {
 		return nil, ErrDeposed
 	}
 	kind, build := s.entry(effect)
 	answer, err := s.c.propose(kind, build)
-	var unknown errUnknown
-	var crash errCrash
 	switch {
-	case errors.As(err, &crash), errors.Is(err, ErrDeposed):
+	case errors.As(err, new(errCrash)), errors.Is(err, ErrDeposed):
 		return nil, err
 	case err != nil && !alone && s.Deposed(): // whoever proposes next begins with a barrier
 		return nil, fmt.Errorf("%w: %w", ErrDeposed, err)
-	case errors.As(err, &unknown):
+	case errors.As(err, new(errUnknown)):
 		return []core.Event{core.Unknown{Err: err}}, nil
 	case err != nil:
 		return []core.Event{core.Refused{Err: err}}, nil

@@ -225,10 +225,7 @@ func (p *publicPhase) Report(note string) {
 // by its tags. The ledger must be current.
 func (s *Store) refusePrivate(ctx context.Context, tagsOf func(key []byte) ([]tags.Tag, error)) error {
 	view := s.View()
-	var all []ledger.VersionID
-	for _, d := range view.Domains {
-		all = append(all, d.Versions...)
-	}
+	all := versionsOf(view)
 	if len(all) == 0 {
 		return nil
 	}

@@ -36,7 +36,7 @@ const (
 // raftLedger is the ledger, and beside it the cluster's jobs, in raft.
 type raftLedger struct {
 	dir    string
-	single bool // this is the only replica, for ever
+	single bool // this is the only replica, for ever: what it has read is current
 	fsm    *fsm
 	node   *replica.Node
 	// timeout is how long a proposal or a barrier may take.
@@ -179,9 +179,6 @@ func (l *raftLedger) leads() (term uint64, leading bool) {
 	return now.Term, now.Leading
 }
 
-// alone reports whether this is the only replica: what it has read is current.
-func (l *raftLedger) alone() bool { return l.single }
-
 // deposedOr is ErrDeposed if this replica does not lead any more, and else err. Among
 // others an entry whose fate is not known is no failure either: the next barrier tells.
 func (l *raftLedger) deposedOr(err error) error {
@@ -190,8 +187,6 @@ func (l *raftLedger) deposedOr(err error) error {
 	}
 	return fmt.Errorf("%w: %w", ErrDeposed, err)
 }
-
-func (l *raftLedger) watch() <-chan struct{} { return l.fsm.watch() }
 
 // propose proposes what make builds on the ledger's head and returns the state
 // machine's own answer. ErrDeposed means that the entry is certainly not in the

@@ -9,6 +9,7 @@ import (
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // SweepRuns removes the checkpoints and noised sums that lie here of runs that are
@@ -56,9 +57,8 @@ func (s *Store) over(r ledger.RunView, known jobs.View) bool {
 	case !r.Closed && !r.Complete():
 		return false
 	}
-	if s.ledger.alone() {
-		_, err := os.Stat(s.keptMark(r.Admit.Run))
-		return err == nil
+	if s.ledger.single {
+		return disk.Exists(s.keptMark(r.Admit.Run))
 	}
 	j, ok := known.Job(jobs.ID(r.Admit.Run)) // a job's run has its id
 	return !ok || j.State == jobs.Completed
@@ -73,7 +73,7 @@ func (s *Store) keptMark(run ledger.RunID) string {
 // ResultsKept tells that what a complete or closed run released is durable in its own folder.
 // Its files here may go, and those of runs before it do.
 func (c *Coordinator) ResultsKept() {
-	if !c.ledger.alone() {
+	if !c.ledger.single {
 		return // the job's end tells, and each replica looks for itself
 	}
 	err := checkpoint.WriteFile(c.store.keptMark(c.run), nil)

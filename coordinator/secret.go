@@ -85,13 +85,6 @@ func randomKey() ([]byte, error) {
 	return b, nil
 }
 
-// makeKey writes a fresh run secret, durable before anything is planned with it.
-func makeKey(stateDir string, run ledger.RunID) (*secrets, error) {
-	key, _ := randomKey()
-	defer clear(key)
-	return writeKey(stateDir, run, key)
-}
-
 func writeKey(stateDir string, run ledger.RunID, key []byte) (*secrets, error) {
 	s := &secrets{run: run, key: [32]byte(key)}
 	path := keyPath(stateDir, run)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/http"
 	"sync"
 	"time"
 
@@ -34,7 +33,7 @@ func newShared(stateDir string, node *replica.Node, port *peer.Port, log *slog.L
 	s := &shared{log: log, handlers: map[string]*handler{}, told: map[string]time.Time{}}
 	s.Node, err = blobs.Open(blobs.Options{
 		Dir: stateDir, Self: node.ID(), Servers: node.Servers, Term: node.Term,
-		Client:  func(name string) *http.Client { return port.Client(name) },
+		Client:  port.Client,
 		Arrived: s.arrived, Trouble: s.trouble,
 	})
 	return s, err
@@ -97,12 +96,6 @@ func (s *shared) Find(ctx context.Context, term uint64, path, label string) (che
 		return ref, false, nil
 	}
 	return ref, err == nil, deposedBy(err)
-}
-
-// Fetch implements Replicas.
-func (s *shared) Fetch(ctx context.Context, path string, ref checkpoint.Ref) error {
-	_, err := s.Node.Fetch(ctx, path, ref)
-	return err
 }
 
 func (s *shared) PublishPrivate(ctx context.Context, term uint64, path string, content []byte) error {

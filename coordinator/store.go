@@ -88,7 +88,7 @@ func openFolder(stateDir string, logger *slog.Logger, wrap func(logStore) logSto
 }
 
 // inCluster reports whether the ledger is a cluster's, be it of one replica so far.
-func (s *Store) inCluster() bool { return !s.ledger.alone() }
+func (s *Store) inCluster() bool { return !s.ledger.single }
 
 // View returns what the ledger knows.
 func (s *Store) View() ledger.View { return s.ledger.fsm.view() }
@@ -132,3 +132,11 @@ func (s *Store) Close() error {
 // SessionTurned reports whether a phase is being carried out here, and the last heartbeat of its
 // loop: one every two seconds while it waits, and one after each thing that it does.
 func (s *Store) SessionTurned() (at time.Time, running bool) { return s.heartbeat.Last() }
+
+// versionsOf lists the versions of all data domains.
+func versionsOf(view ledger.View) (all []ledger.VersionID) {
+	for _, d := range view.Domains {
+		all = append(all, d.Versions...)
+	}
+	return all
+}

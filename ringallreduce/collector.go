@@ -1,6 +1,9 @@
 package ringallreduce
 
-import "github.com/dploda/dploda/internal/wire"
+import (
+	"github.com/dploda/dploda/internal/wire"
+	"slices"
+)
 
 // Collector assembles the vector from the finished segments of all ranks: the
 // receiving end of the seam after a reduce-scatter.
@@ -44,12 +47,7 @@ func (k *Collector[T]) Done() bool { return k.waiting == 0 }
 
 // Missing reports whether chunks of rank's segment are still to come.
 func (k *Collector[T]) Missing(rank int) bool {
-	for _, seen := range k.seen[OwnedBy(rank, k.ranks)] {
-		if !seen {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(k.seen[OwnedBy(rank, k.ranks)], false)
 }
 
 // Take hands the complete vector over.

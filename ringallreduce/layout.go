@@ -25,10 +25,7 @@ type layout struct {
 }
 
 func newLayout(c Config, t wire.Type, n int) layout {
-	size := c.ChunkSize
-	if size == 0 {
-		size = wire.ChunkSize
-	}
+	size := cmp.Or(c.ChunkSize, wire.ChunkSize)
 	return layout{
 		model: wire.Chunk{
 			Type: t, Generation: c.Generation, Step: c.Step, Attempt: c.Attempt, Ranks: uint16(c.Ranks), Length: uint32(n),

@@ -50,24 +50,10 @@ func add[T Number](dst []T, partial []byte) {
 // decode copies a payload into dst.
 func decode[T Number](dst []T, payload []byte) {
 	if native {
-		_ = payload[:len(bytesOf(dst))] // as the loops would: it must all be there
-		copy(bytesOf(dst), payload)
+		copy(bytesOf(dst), payload[:len(bytesOf(dst))])
 		return
 	}
-	switch d := any(dst).(type) {
-	case []int32:
-		for i := range d {
-			d[i] = int32(binary.LittleEndian.Uint32(payload[4*i:]))
-		}
-	case []int64:
-		for i := range d {
-			d[i] = int64(binary.LittleEndian.Uint64(payload[8*i:]))
-		}
-	case []float32:
-		for i := range d {
-			d[i] = math.Float32frombits(binary.LittleEndian.Uint32(payload[4*i:]))
-		}
-	}
+	_, _ = binary.Decode(payload[:len(bytesOf(dst))], binary.LittleEndian, dst) // the sizes fit
 }
 
 // encode writes src into payload.
@@ -76,18 +62,5 @@ func encode[T Number](payload []byte, src []T) {
 		copy(payload[:len(bytesOf(src))], bytesOf(src))
 		return
 	}
-	switch s := any(src).(type) {
-	case []int32:
-		for i, v := range s {
-			binary.LittleEndian.PutUint32(payload[4*i:], uint32(v))
-		}
-	case []int64:
-		for i, v := range s {
-			binary.LittleEndian.PutUint64(payload[8*i:], uint64(v))
-		}
-	case []float32:
-		for i, v := range s {
-			binary.LittleEndian.PutUint32(payload[4*i:], math.Float32bits(v))
-		}
-	}
+	_, _ = binary.Encode(payload[:len(bytesOf(src))], binary.LittleEndian, src) // the sizes fit
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/process/clock"
 )
 
 const (
@@ -346,11 +347,7 @@ func (d *Direct) accept(ctx context.Context, config *tls.Config) {
 			if ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
 				return
 			}
-			select { // out of file descriptors, or the like
-			case <-time.After(100 * time.Millisecond):
-			case <-ctx.Done():
-				return
-			}
+			_ = clock.Sleep(ctx, 100*time.Millisecond) // out of file descriptors, or the like
 			continue
 		}
 		d.mu.Lock()

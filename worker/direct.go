@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/dploda/dploda/internal/process/clock"
 	"github.com/dploda/dploda/ringallreduce"
 )
 
@@ -64,13 +65,6 @@ func (s *session) overDirect(ctx context.Context, next string, ring func() error
 		return nil
 	}
 	s.direct.Abort()
-	if ctx.Err() == nil {
-		wait := time.NewTimer(deathNotice)
-		defer wait.Stop()
-		select {
-		case <-ctx.Done():
-		case <-wait.C:
-		}
-	}
+	_ = clock.Sleep(ctx, deathNotice)
 	return fmt.Errorf("the ring broke off (%w); workers must reach %s at its ring port (--ring-listen; under 'dploda cluster' the sixth of its ports), or the coordinators' --link be nats", err, next)
 }

@@ -43,10 +43,6 @@ type opTable struct {
 }
 
 func kernelChecks(o *options) []check {
-	lanes := 256
-	if o.small {
-		lanes = 2
-	}
 	checks := []check{{"peaks", func(s *testbed) (any, string, error) {
 		p, err := s.measuredPeaks()
 		if err != nil {
@@ -54,21 +50,13 @@ func kernelChecks(o *options) []check {
 		}
 		return p, fmt.Sprintf("peaks: %.0f TFLOP/s in bf16, %.0f by groups of warps, %.0f in tf32 (a third of it in f32), %.1f in f32-simt; copies %.2f TB/s", p.BF16/1e12, p.Groups/1e12, p.TF32/1e12, p.SIMT/1e12, p.Copy/1e12), nil
 	}}}
-	for _, n := range o.nets() {
-		for _, work := range works {
-			if n.name == "demo" {
-				continue // its ops are mnist's
-			}
-			checks = append(checks, check{n.name + " " + work, func(s *testbed) (any, string, error) {
-				t, err := s.opTable(n, work, lanes)
-				if err != nil {
-					return nil, "", err
-				}
-				return t, t.String(), nil
-			}})
+	return append(checks, o.eachWork(func(s *testbed, n net, work string, lanes int) (any, string, error) {
+		t, err := s.opTable(n, work, lanes)
+		if err != nil {
+			return nil, "", err
 		}
-	}
-	return checks
+		return t, t.String(), nil
+	})...)
 }
 
 func (s *testbed) opTable(n net, work string, lanes int) (*opTable, error) {

@@ -28,35 +28,22 @@ type comparison struct {
 }
 
 func torchChecks(o *options) []check {
-	lanes := 256
-	if o.small {
-		lanes = 2
-	}
-	var checks []check
-	for _, n := range o.nets() {
-		for _, work := range works {
-			if n.name == "demo" {
-				continue // as mnist
-			}
-			checks = append(checks, check{n.name + " " + work, func(s *testbed) (any, string, error) {
-				if s.noTorch {
-					return nil, "", errNotRun
-				}
-				if s.torch == nil {
-					if err := s.startTorch(); err != nil {
-						s.noTorch = true
-						return nil, "not compared: " + err.Error(), errNotRun
-					}
-				}
-				c, err := s.compare(n, work, lanes)
-				if err != nil {
-					return nil, "", err
-				}
-				return c, fmt.Sprintf("%s %s: dploda %.0f images/s, PyTorch %s %.0f (%s), ratio %.2f", n.name, work, c.Dploda, c.Version, c.PyTorch, c.fastest(), c.Ratio), nil
-			}})
+	return o.eachWork(func(s *testbed, n net, work string, lanes int) (any, string, error) {
+		if s.noTorch {
+			return nil, "", errNotRun
 		}
-	}
-	return checks
+		if s.torch == nil {
+			if err := s.startTorch(); err != nil {
+				s.noTorch = true
+				return nil, "not compared: " + err.Error(), errNotRun
+			}
+		}
+		c, err := s.compare(n, work, lanes)
+		if err != nil {
+			return nil, "", err
+		}
+		return c, fmt.Sprintf("%s %s: dploda %.0f images/s, PyTorch %s %.0f (%s), ratio %.2f", n.name, work, c.Dploda, c.Version, c.PyTorch, c.fastest(), c.Ratio), nil
+	})
 }
 
 func (s *testbed) compare(n net, work string, lanes int) (*comparison, error) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,6 +30,21 @@ var works = []string{finetune, pretrain, sample}
 // streams are as many as a worker has on a GPU: the processor fills one while the GPU
 // computes the other.
 const streams = 2
+
+// eachWork has a check for each work on each network, at the usual micro-batch. It leaves out demo,
+// whose ops are mnist's.
+func (o *options) eachWork(run func(s *testbed, n net, work string, lanes int) (any, string, error)) (checks []check) {
+	lanes := 256
+	if o.small {
+		lanes = 2
+	}
+	for _, n := range slices.DeleteFunc(o.nets(), func(n net) bool { return n.name == "demo" }) {
+		for _, work := range works {
+			checks = append(checks, check{n.name + " " + work, func(s *testbed) (any, string, error) { return run(s, n, work, lanes) }})
+		}
+	}
+	return checks
+}
 
 // job is a work on a network that is compiled.
 type job struct {
@@ -81,15 +97,16 @@ func (s *testbed) job(n net, work string, lanes int) (*job, error) {
 func (t *trained) job(work string, dev device.Device) (*job, error) {
 	var j *job
 	var err error
+	var prepare func(*job, device.Device) error
 	switch work {
 	case finetune:
-		j = &job{whole: t.batch, runs: float64(t.copies)}
+		j, prepare = &job{whole: t.batch, runs: float64(t.copies)}, t.finetuning
 		j.list, err = task.TrainList(t.config, t.spec, device.PerExample)
 	case pretrain:
-		j = &job{whole: streams * dev.Lanes(), runs: 1}
+		j, prepare = &job{whole: streams * dev.Lanes(), runs: 1}, t.pretraining
 		j.list, err = task.PretrainList(t.config)
 	case sample:
-		j = &job{whole: 4 * streams * dev.Lanes(), runs: solverSteps}
+		j, prepare = &job{whole: 4 * streams * dev.Lanes(), runs: solverSteps}, t.sampling
 		j.list, err = task.DenoiseList(t.config, t.spec)
 	}
 	if err != nil {
@@ -100,21 +117,13 @@ func (t *trained) job(work string, dev device.Device) (*job, error) {
 		return nil, err
 	}
 	j.device, j.exe = dev.Kind(), &kept{Executable: exe}
-	switch work {
-	case finetune:
-		err = t.finetuning(j, dev.Lanes())
-	case pretrain:
-		err = t.pretraining(j, dev)
-	case sample:
-		err = t.sampling(j, dev.Lanes())
-	}
-	return j, err
+	return j, prepare(j, dev)
 }
 
 // finetuning is a worker's part of a step: it takes the parameters and sums its
 // examples' clipped gradients.
-func (t *trained) finetuning(j *job, lanes int) error {
-	g, err := t.gradient(j.exe, j.list, lanes, streams)
+func (t *trained) finetuning(j *job, dev device.Device) error {
+	g, err := t.gradient(j.exe, j.list, dev.Lanes(), streams)
 	if err != nil {
 		return err
 	}
@@ -168,10 +177,7 @@ func (t *trained) pretraining(j *job, dev device.Device) error {
 		}
 		idle := func(s device.Stream, lane int) error { return s.SetInput(task.WeightInput, lane, []float32{0}) }
 		clear(sum)
-		groups := make([]uint32, runner.Groups(images))
-		for g := range groups {
-			groups[g] = uint32(g)
-		}
+		groups := ids(runner.Groups(images))
 		if err := runner.AccumulateIntegers(ctx, sum, groups, images, unit, int32(math.MaxInt32/len(groups)), load, idle); err != nil {
 			return err
 		}
@@ -186,11 +192,11 @@ func (t *trained) pretraining(j *job, dev device.Device) error {
 	return nil
 }
 
-func (t *trained) sampling(j *job, lanes int) error {
+func (t *trained) sampling(j *job, dev device.Device) error {
 	if err := t.adapter.SetParams(j.exe, j.list, t.base); err != nil {
 		return err
 	}
-	denoiser := &diffusion.Denoiser{Adapted: j.exe, Times: t.preparation.Times, Lanes: lanes, NoLabel: classes, Time: t.time, PrototypeChannels: t.prototypes}
+	denoiser := &diffusion.Denoiser{Adapted: j.exe, Times: t.preparation.Times, Lanes: dev.Lanes(), NoLabel: classes, Time: t.time, PrototypeChannels: t.prototypes}
 	sampler := &diffusion.Sampler{
 		Tables: t.preparation.Tables, Prediction: t.preparation.Prediction, Codec: t.preparation.Codec,
 		Kind: diffusion.DPM, Steps: solverSteps, Key: draws.SeedKey(3, "gpucheck"), Threads: streams,

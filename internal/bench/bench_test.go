@@ -302,7 +302,7 @@ func TestRecorder(t *testing.T) {
 		}
 	}
 	s.ZeroGradient()
-	direct, executed := r.flops()
+	direct, executed, _ := r.flops()
 	if want := float64(3 * 16 * l.FLOPs()); direct != want || executed <= 0 || executed > want {
 		t.Errorf("three runs count %v and %v operations, want %v and at most that", direct, executed, want)
 	}

@@ -91,9 +91,10 @@ func (t tokens) softmax(dir string, passes int, run func(s, p []float32)) kernel
 	n := t.count() * t.count() * kernel.Lanes
 	bytes := 4 * passes * n
 	return kernelCase{op: "softmax", dir: dir, shape: t.shape(), prepare: func() (func() (func(), error), work, error) {
-		return cycled(bytes, func(seed int) func() {
+		return cycled(bytes, func(seed int) (func(), error) {
 			s, p := lanesOf(t.count()*t.row(), seed), lanesOf(t.count()*t.row(), seed+1)
-			return func() { run(s, p) }
+			run(s, p) // touches all memory
+			return func() { run(s, p) }, nil
 		}), work{bytes: float64(bytes)}, nil
 	}}
 }
@@ -116,24 +117,4 @@ func attentionCases() []kernelCase {
 		cases = append(cases, t.cases()...)
 	}
 	return cases
-}
-
-// cycled makes enough buffers for calls of the given traffic to miss the
-// caches, and goes round them.
-func cycled(bytes int, newCall func(seed int) func()) func() (func(), error) {
-	return func() (func(), error) {
-		var calls []func()
-		for i := range min(maxStreams, 1+memoryFootprint/bytes) {
-			call := newCall(i)
-			call() // touches all memory
-			calls = append(calls, call)
-		}
-		next := 0
-		return func() {
-			calls[next]()
-			if next++; next == len(calls) {
-				next = 0
-			}
-		}, nil
-	}
 }

@@ -104,10 +104,9 @@ const gradientCoordinates = 4 << 20
 // perExampleStream is a stream with that many per-example gradients.
 func perExampleStream() (device.Stream, error) {
 	const in = 1 << 11
-	b := device.NewBuilder()
-	y := b.Linear(b.Input("x", device.Shape{C: in, H: 1, W: 1}), b.Param("w", true, gradientCoordinates/in, in), device.NoParam)
-	target := b.Input("target", b.Shape(y))
-	l, err := b.Gradient(b.MSE(y, target, b.Input("weight", device.Shape{C: 1, H: 1, W: 1})), device.PerExample)
+	l, err := listCase{mode: device.PerExample, build: func(b *device.Builder) device.Value {
+		return b.Linear(b.Input("x", device.Shape{C: in, H: 1, W: 1}), b.Param("w", true, gradientCoordinates/in, in), device.NoParam)
+	}}.list()
 	if err != nil {
 		return nil, err
 	}

@@ -26,8 +26,8 @@ type Header struct {
 	TheoryGFLOPS float64 `json:"theory_gflops"`
 }
 
-func newHeader(command string) (Header, error) {
-	y, err := registerPeaks(1)
+func newHeader(command string) Header {
+	y := registerPeaks(1)
 	h := Header{
 		Command: command, Machine: Machine(),
 		CPU: Processor(), Go: runtime.Version(), Level: kernel.Level(),
@@ -36,7 +36,7 @@ func newHeader(command string) (Header, error) {
 	if y.theory() > 0 {
 		h.FMAPerCycle = y.theory() / (y.clock * 2 * float64(kernel.RegisterLanes()))
 	}
-	return h, err
+	return h
 }
 
 // Machine is the operating system, the architecture and how many processors.

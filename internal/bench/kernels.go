@@ -81,11 +81,7 @@ func (c kernelCase) name() string { return c.op + "/" + c.dir + "/" + c.shape }
 // Kernels measures the kernels. Where a row made no sense, ErrShare or ErrPeak
 // come with the whole document.
 func Kernels(ctx context.Context, o KernelOptions) (*KernelDocument, error) {
-	h, err := newHeader("kernels")
-	if err != nil {
-		return nil, err
-	}
-	d := &KernelDocument{Header: h}
+	d := &KernelDocument{Header: newHeader("kernels")}
 	copiers := make([]*copier, o.Threads)
 	var wrong []error
 	for _, c := range kernelCases() {
@@ -125,7 +121,8 @@ func measureCase(ctx context.Context, c kernelCase, o KernelOptions, copiers []*
 		}
 	}
 	row, err := validRow(c, count, func() (float64, yardstick, error) {
-		return race(ctx, each, count, o.Time, copiers)
+		calls, peak := race(ctx, each, count, o.Time, copiers)
+		return calls, peak, nil
 	})
 	row.Threads = o.Threads
 	return row, err
@@ -159,10 +156,10 @@ func validRow(c kernelCase, count work, measure func() (float64, yardstick, erro
 
 // race runs every thread's work at once, with the yardsticks before and after,
 // and returns the calls per second and the peaks of all threads together.
-func race(ctx context.Context, each []func(), count work, atLeast time.Duration, copiers []*copier) (float64, yardstick, error) {
+func race(ctx context.Context, each []func(), count work, atLeast time.Duration, copiers []*copier) (float64, yardstick) {
 	rates, peaks := make([]float64, len(each)), make([]yardstick, len(each))
 	started, measured := newBarrier(len(each)), newBarrier(len(each))
-	err := onThreads(len(each), func(i int) error {
+	onThreads(len(each), func(i int) {
 		yard := registerPeak
 		if count.bytes > 0 {
 			if copiers[i] == nil {
@@ -176,13 +173,12 @@ func race(ctx context.Context, each []func(), count work, atLeast time.Duration,
 		rates[i] = fastest(ctx, calls, atLeast, each[i])
 		measured.wait()
 		peaks[i] = peaks[i].faster(yard())
-		return nil
 	})
 	total := 0.0
 	for _, r := range rates {
 		total += r
 	}
-	return total, sum(peaks), err
+	return total, sum(peaks)
 }
 
 // newKernelRow turns calls per second into a row.
@@ -190,24 +186,16 @@ func newKernelRow(c kernelCase, count work, calls float64, peak yardstick) Kerne
 	row := KernelRow{Op: c.op, Dir: c.dir, Shape: c.shape, Bar: c.bar, Algorithm: count.algorithm}
 	if count.bytes > 0 {
 		row.GBPS, row.Peak, row.Unit = count.bytes*calls/1e9, peak.copied/1e9, "GB/s"
-		row.Share = row.GBPS / row.Peak
-		row.judge()
-		return row
+	} else {
+		row.GFLOPS, row.Effective = count.executed*calls/1e9, count.direct*calls/1e9
+		row.Peak, row.Unit = peak.flops/1e9, "GFLOP/s"
+		row.Theory, row.ClockGHz = peak.theory()/1e9, peak.clock/1e9
 	}
-	row.GFLOPS, row.Effective = count.executed*calls/1e9, count.direct*calls/1e9
-	row.Peak, row.Unit = peak.flops/1e9, "GFLOP/s"
-	row.Theory, row.ClockGHz = peak.theory()/1e9, peak.clock/1e9
-	row.Share = row.GFLOPS / row.Peak
-	row.judge()
+	row.Share = max(row.GBPS, row.GFLOPS) / row.Peak
+	if row.Bar > 0 {
+		row.Met = new(max(row.GBPS, row.Effective) >= row.Bar*row.Peak)
+	}
 	return row
-}
-
-// judge holds the row against its bar.
-func (r *KernelRow) judge() {
-	if r.Bar > 0 {
-		met := max(r.GBPS, r.Effective) >= r.Bar*r.Peak
-		r.Met = &met
-	}
 }
 
 // Text is the document for people.

@@ -54,31 +54,36 @@ func listWork(l *device.OpList, bytes int) (func() (func(), error), work, error)
 		}
 	}
 	count := listCount(exe, l, dev.Lanes())
-	streams := 1
 	if bytes > 0 {
 		count = work{bytes: float64(bytes)}
-		streams = min(maxStreams, 1+memoryFootprint/bytes)
 	}
-	newWork := func() (func(), error) {
-		var all []device.Stream
-		for range streams {
-			s, err := warmStream(exe, l, dev.Lanes())
-			if err != nil {
+	return cycled(bytes, func(int) (func(), error) {
+		s, err := warmStream(exe, l, dev.Lanes())
+		return func() { must(s.Run()) }, err
+	}), count, nil
+}
+
+// cycled makes enough calls of the given traffic to miss the caches, each with buffers of its own, and
+// goes round them. Without traffic it makes one.
+func cycled(bytes int, newCall func(seed int) (func(), error)) func() (func(), error) {
+	return func() (_ func(), err error) {
+		calls := make([]func(), 1)
+		if bytes > 0 {
+			calls = make([]func(), min(maxStreams, 1+memoryFootprint/bytes))
+		}
+		for i := range calls {
+			if calls[i], err = newCall(i); err != nil {
 				return nil, err
 			}
-			all = append(all, s)
 		}
 		next := 0
 		return func() {
-			if err := all[next].Run(); err != nil {
-				panic(err) // all parameters are set
-			}
-			if next++; next == len(all) {
+			calls[next]()
+			if next++; next == len(calls) {
 				next = 0
 			}
 		}, nil
 	}
-	return newWork, count, nil
 }
 
 // maxStreams bounds the streams of an op with little data, which is far from

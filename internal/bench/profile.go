@@ -175,32 +175,18 @@ func (s *recordedStream) Accumulate(n int, scale []float64, limitSq uint64, sum 
 }
 
 // flops sums over all Runs so far what every lane computed: by the direct
-// count, and what was executed.
-func (r *recorder) flops() (direct, executed float64) {
+// count, what was executed, and what of that [device.Mixed] has spared.
+func (r *recorder) flops() (direct, executed, spared float64) {
 	for _, e := range r.executables {
-		d, x := e.list.FLOPs(), int64(0)
-		for i, op := range e.list.Ops {
-			n := e.list.OpFLOPs(op)
-			if a, ok := e.Executable.(device.Arithmetic); ok {
-				_, n = a.Algorithm(i)
-			}
-			x += n
-		}
 		examples := float64(e.runs.Load()) * float64(r.Lanes())
-		direct += examples * float64(d)
-		executed += examples * float64(x)
-	}
-	return direct, executed
-}
-
-// spared sums [device.Mixed] as flops does the operations.
-func (r *recorder) spared() (flops float64) {
-	for _, e := range r.executables {
+		w := listCount(e.Executable, e.list, 1)
+		direct += examples * w.direct
+		executed += examples * w.executed
 		if m, ok := e.Executable.(device.Mixed); ok {
-			flops += float64(e.runs.Load()) * float64(r.Lanes()) * float64(m.Spared())
+			spared += examples * float64(m.Spared())
 		}
 	}
-	return flops
+	return direct, executed, spared
 }
 
 // memory is the plan's own estimate of everything compiled, with a stream for
@@ -277,11 +263,12 @@ func Kind(op device.Op) OpTime {
 			k.Op, k.Dir = name, suffix.dir
 		}
 	}
-	if c, ok := op.(*device.Convolution); ok {
+	switch c := op.(type) {
+	case *device.Convolution:
 		k.Op = convolutionName(c.Kernel)
-	} else if c, ok := op.(*device.ConvolutionData); ok {
+	case *device.ConvolutionData:
 		k.Op = convolutionName(c.Kernel)
-	} else if c, ok := op.(*device.ConvolutionWeights); ok {
+	case *device.ConvolutionWeights:
 		k.Op = convolutionName(c.Kernel)
 	}
 	return k

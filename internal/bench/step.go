@@ -121,11 +121,7 @@ type StepRow struct {
 // Steps measures works. Where a row made no sense, ErrShare or ErrPeak come with
 // the whole document.
 func Steps(ctx context.Context, works []Work, o StepOptions) (*StepDocument, error) {
-	h, err := newHeader("step")
-	if err != nil {
-		return nil, err
-	}
-	d := &StepDocument{Header: h, Networks: map[string]any{}, Rows: []StepRow{}}
+	d := &StepDocument{Header: newHeader("step"), Networks: map[string]any{}, Rows: []StepRow{}}
 	var wrong []error
 	for _, w := range works {
 		if o.Filter != nil && !o.Filter.MatchString(w.Name()) {
@@ -148,6 +144,7 @@ func Steps(ctx context.Context, works []Work, o StepOptions) (*StepDocument, err
 			return nil, err
 		}
 	}
+	var err error
 	if d.Memory, err = memoryRows(ctx, o); err != nil {
 		return nil, err
 	}
@@ -228,8 +225,7 @@ func newStepRun(ctx context.Context, w Work, dev device.Device, threads int) (*s
 	}
 	r.recorder.reset()
 	err = r.step.whole(ctx)
-	r.direct, r.executed = r.recorder.flops()
-	r.spared = r.recorder.spared()
+	r.direct, r.executed, r.spared = r.recorder.flops()
 	return r, err
 }
 
@@ -264,10 +260,7 @@ func (r *stepRun) measurePeak(name string) error {
 		return nil
 	}
 	n, err := untilValid(func() error {
-		y, err := registerPeaks(r.threads)
-		if err != nil {
-			return err
-		}
+		y := registerPeaks(r.threads)
 		r.peak = r.peak.faster(y)
 		return check(fmt.Sprintf("%s on %d threads", name, r.threads), 0, y)
 	})
@@ -349,7 +342,5 @@ func profileWork(ctx context.Context, w Work, dev device.Device) ([]OpTime, floa
 
 // median is the middle one, the upper of two.
 func median[T interface{ ~int64 | ~uint64 }](v []T) T {
-	s := slices.Clone(v)
-	slices.Sort(s)
-	return s[len(s)/2]
+	return slices.Sorted(slices.Values(v))[len(v)/2]
 }

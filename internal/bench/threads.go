@@ -2,25 +2,22 @@ package bench
 
 import (
 	"context"
-	"errors"
 	"runtime"
 	"sync"
 	"time"
 )
 
 // onThreads runs f on n goroutines at once, each locked to a thread of its own.
-func onThreads(n int, f func(thread int) error) error {
-	errs := make([]error, n)
+func onThreads(n int, f func(thread int)) {
 	var wg sync.WaitGroup
 	for i := range n {
 		wg.Go(func() {
 			runtime.LockOSThread()
 			defer runtime.UnlockOSThread()
-			errs[i] = f(i)
+			f(i)
 		})
 	}
 	wg.Wait()
-	return errors.Join(errs...)
 }
 
 // A barrier lets goroutines through when all have come.

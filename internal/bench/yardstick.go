@@ -150,13 +150,10 @@ func (y yardstick) plus(z yardstick) yardstick {
 }
 
 // registerPeaks is what n threads do at once in registers.
-func registerPeaks(n int) (yardstick, error) {
+func registerPeaks(n int) yardstick {
 	each := make([]yardstick, n)
-	err := onThreads(n, func(i int) error {
-		each[i] = registerPeak()
-		return nil
-	})
-	return sum(each), err
+	onThreads(n, func(i int) { each[i] = registerPeak() })
+	return sum(each)
 }
 
 func sum(each []yardstick) yardstick {

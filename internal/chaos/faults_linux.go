@@ -204,7 +204,7 @@ func (c *cluster) disturbCoordinators(ctx context.Context, d *dice) {
 			ofLeader = false
 		}
 		n, role := leader, " leader"
-		if others := without(c.coordinators, leader); len(others) > 0 && !ofLeader {
+		if others := slices.DeleteFunc(slices.Clone(c.coordinators), func(n *node) bool { return n == leader }); len(others) > 0 && !ofLeader {
 			n, role = others[k%len(others)], " follower"
 		}
 		switch {
@@ -231,15 +231,6 @@ func (c *cluster) disturbCoordinators(ctx context.Context, d *dice) {
 		}
 		f.do(ctx, c, n, d)
 	}
-}
-
-func without(list []*node, n *node) (rest []*node) {
-	for _, o := range list {
-		if o != n {
-			rest = append(rest, o)
-		}
-	}
-	return rest
 }
 
 // note records a fault that begins.

@@ -213,7 +213,7 @@ func (a *adminPort) measureJobs(c *admin.Coordinator, view jobs.View) {
 	}
 	clear(c.Jobs[:])
 	for _, j := range view.Jobs {
-		c.Jobs[jobState(j.State)]++
+		c.CountJob(string(j.State))
 	}
 	own, _ := a.progress.current()
 	own = cmp.Or(own, &api.Progress{})
@@ -239,24 +239,6 @@ func (a *adminPort) measureLedger(c *admin.Coordinator, running jobs.ID) {
 			}
 		}
 	}
-}
-
-func jobState(s jobs.State) admin.JobState {
-	switch s {
-	case jobs.Queued:
-		return admin.JobQueued
-	case jobs.Running:
-		return admin.JobRunning
-	case jobs.Stopping:
-		return admin.JobStopping
-	case jobs.Completed:
-		return admin.JobComplete
-	case jobs.FailedEnd:
-		return admin.JobFailed
-	case jobs.StoppedAt:
-		return admin.JobStopped
-	}
-	panic(fmt.Sprintf("a job in the unknown state %q", s))
 }
 
 // serveWorkerAdmin serves a worker's liveness, readiness and metrics until ctx ends.

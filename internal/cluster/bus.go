@@ -22,17 +22,10 @@ type messageBus struct {
 	listen, routes string   // HOST:PORT of the embedded server
 	external       []string // the URLs of the site's servers, in its place
 	alarm          func(worker, what string)
-	user           busUser
+	fleets         *fleets
 
 	mu      sync.Mutex
 	current bus.Managed
-}
-
-// busUser is what needs the bus: the fleets.
-type busUser interface {
-	watch(context.Context) error // runs as long as one server does
-	drop()                       // the server has ended
-	recheck()                    // a worker has lost its right to connect
 }
 
 // server returns the current server. It is nil until this coordinator has joined.
@@ -56,7 +49,7 @@ func (b *messageBus) start() error {
 
 func (b *messageBus) open() (bus.Managed, error) {
 	if len(b.external) > 0 {
-		return openSiteNATS(b.id, b.external, b.user.recheck, b.log)
+		return openSiteNATS(b.id, b.external, b.fleets.recheck, b.log)
 	}
 	var routes []string
 	for _, r := range b.store.Jobs().Replicas {
@@ -81,7 +74,7 @@ func (b *messageBus) serve(ctx context.Context) error {
 		}
 		b.log.Error("the message bus of this coordinator ended by itself, or is out of reach; it is started again")
 		b.handOver()
-		b.user.drop()
+		b.fleets.drop()
 		server.Shutdown()
 		b.restart(ctx)
 	}
@@ -117,7 +110,7 @@ func (b *messageBus) use(ctx context.Context, server bus.Managed) error {
 	failed := make(chan error, 2)
 	var both sync.WaitGroup
 	enforce := func(ctx context.Context) error { return b.enforceAccess(ctx, server) }
-	for _, loop := range []func(context.Context) error{b.user.watch, enforce} {
+	for _, loop := range []func(context.Context) error{b.fleets.watch, enforce} {
 		both.Go(func() {
 			defer end()
 			failed <- loop(ctx)

@@ -49,10 +49,7 @@ func WorkerIdentity(ctx context.Context, e Enrolment) (*certs.Identity, error) {
 	if err != nil {
 		return nil, err
 	}
-	candidate, err := certs.NewCandidate()
-	if err != nil {
-		return nil, err
-	}
+	candidate := certs.NewCandidate()
 	grant, err := client.Join(ctx, api.JoinRequest{Secret: token.Secret[:], Worker: e.Name, Key: candidate.Key()})
 	if err != nil {
 		return nil, err

@@ -214,9 +214,6 @@ func (f *fleets) now() *natsfleet.Fleet {
 	return f.current
 }
 
-// members returns the trusted ones among everyone.
-func (f *fleets) members() []natsfleet.Member { return trusted(f.everyone()) }
-
 // everyone returns the workers of the current fleet, with those that could not join.
 func (f *fleets) everyone() []natsfleet.Member {
 	f.mu.Lock()

@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/internal/cluster/blobs"
 	"github.com/dploda/dploda/internal/cluster/replica"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 const (
@@ -133,7 +134,7 @@ func diskReady(dir string, need uint64) error {
 	if err := checkpoint.Probe(dir); err != nil {
 		return err
 	}
-	room, err := checkpoint.Room(dir)
+	room, err := disk.Room(dir)
 	if err == nil && room < need {
 		err = fmt.Errorf("%d MiB are free in its state folder, and %d may be needed: make room", room>>20, need>>20)
 	}

@@ -47,7 +47,7 @@ func (r *jobReplica) Agree(name string, make func() ([]byte, error)) ([]byte, er
 // Kind implements crew.Replica.
 func (r *jobReplica) Kind() (string, error) {
 	for {
-		workers := r.fleets.members()
+		workers := trusted(r.fleets.everyone())
 		if kind, settled := commonKind(workers, time.Now()); settled {
 			return kind, nil
 		}

@@ -64,7 +64,7 @@ func newNode(m *member, o CoordinatorOptions, enroller *certs.Authority) *node {
 		store: m.store, log: m.log, jobLog: n.logs.logger, server: n.bus.server,
 		direct: o.Link == LinkDirect, backoff: cmp.Or(o.backoff, minBackoff),
 	}
-	n.bus.user = n.fleets
+	n.bus.fleets = n.fleets
 	n.images = newImageChecks(m, n.dir, o.Data, n.fleets)
 	n.watchdogs = &watchdogs{member: m, bus: n.bus, fleets: n.fleets, health: n.health}
 

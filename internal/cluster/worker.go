@@ -82,11 +82,10 @@ func ServeWorker(ctx context.Context, o WorkerOptions) error {
 		}
 	})
 	defer fail(nil)
-	err = work(ctx, o, client, state)
-	if cause := context.Cause(ctx); err == nil && cause != nil && !errors.Is(cause, context.Canceled) {
-		err = cause
+	if err := work(ctx, o, client, state); err != nil {
+		return err
 	}
-	return err
+	return failure(ctx)
 }
 
 // work attends one leader after another.

@@ -6,9 +6,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/cluster/bases"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // DefaultBaseLimit is how many bytes of bases a worker keeps besides the one that
@@ -26,7 +26,7 @@ type workerBases struct {
 func newWorkerBases(ctx context.Context, o WorkerOptions, client *api.Client) *workerBases {
 	return &workerBases{
 		Cache: bases.Cache{
-			Dir: o.Cache, Limit: DefaultBaseLimit, Room: checkpoint.Room,
+			Dir: o.Cache, Limit: DefaultBaseLimit, Room: disk.Room,
 			Note: func(text string) { o.Log.Info("base", "text", text) },
 		},
 		origin: client, ctx: ctx,

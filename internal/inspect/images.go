@@ -141,8 +141,6 @@ func (f *pngFacts) title() string {
 	return fmt.Sprintf("a PNG picture of %d x %d pixels, %s", f.Width, f.Height, colours(f.Channels))
 }
 
-func (f *pngFacts) rows(*terminal.Table) {}
-
 func colours(channels int) string {
 	if channels == 1 {
 		return "grey"
@@ -243,8 +241,6 @@ func (f *idxFacts) title() string {
 	}
 	return fmt.Sprintf("an idx file of %s %v%s", f.Type, f.Shape, packed)
 }
-
-func (f *idxFacts) rows(*terminal.Table) {}
 
 var idxTypes = map[byte]string{arrays.IdxUint8: "uint8", arrays.IdxInt16: "int16"}
 

@@ -53,6 +53,9 @@ type header struct {
 
 func (h header) path() string { return h.Path }
 
+// rows serves the facts whose title says all.
+func (header) rows(*terminal.Table) {}
+
 // pretrainState is the state of a pre-training under way, in its folder.
 const pretrainState = "pretrain.state"
 
@@ -70,7 +73,7 @@ func inspect(path string) (facts, error) {
 	case err != nil:
 		return nil, err
 	case info.IsDir():
-		return inspectFolder(path)
+		return inspectFolder(path, inspectParts)
 	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("%s is neither a file nor a folder: %w", path, errUnknown)
 	}
@@ -126,8 +129,7 @@ type noteFacts struct {
 	About string `json:"about"`
 }
 
-func (f *noteFacts) title() string        { return f.About }
-func (f *noteFacts) rows(*terminal.Table) {}
+func (f *noteFacts) title() string { return f.About }
 
 func note(kind, about string) func(string) (facts, error) {
 	return func(path string) (facts, error) { return &noteFacts{header{kind, path}, about}, nil }
@@ -192,15 +194,15 @@ func looksLikeJSON(head []byte) bool {
 	return bytes.HasPrefix(bytes.TrimLeft(head, " \t\r\n"), []byte("{"))
 }
 
-// inspectFolder knows a folder by the files in it.
-func inspectFolder(path string) (facts, error) {
+// inspectFolder knows a folder by the files in it, and leaves one without a kind of its own to otherwise.
+func inspectFolder(path string, otherwise func(string, []fs.DirEntry) (facts, error)) (facts, error) {
 	entries, err := os.ReadDir(path)
 	if err != nil {
 		return nil, err
 	}
 	found, err := inspectKnownFolder(path, entries)
 	if found == nil && err == nil {
-		return inspectParts(path, entries)
+		return otherwise(path, entries)
 	}
 	return found, err
 }
@@ -276,13 +278,5 @@ func inspectPart(path string, e fs.DirEntry) (facts, error) {
 	if !e.IsDir() {
 		return inspect(path)
 	}
-	entries, err := os.ReadDir(path)
-	if err != nil {
-		return nil, err
-	}
-	found, err := inspectKnownFolder(path, entries)
-	if found == nil && err == nil {
-		err = errUnknown
-	}
-	return found, err
+	return inspectFolder(path, func(string, []fs.DirEntry) (facts, error) { return nil, errUnknown })
 }

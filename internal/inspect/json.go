@@ -83,8 +83,6 @@ func (f *secretFacts) title() string {
 	return "the identity of run " + f.Run + ": its id and the keyed fingerprint of its images, which is not shown"
 }
 
-func (f *secretFacts) rows(*terminal.Table) {}
-
 func inspectIdentity(path string, content []byte) (facts, error) {
 	var id rundir.Identity
 	if err := json.Unmarshal(content, &id); err != nil {

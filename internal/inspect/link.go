@@ -4,7 +4,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
@@ -15,8 +14,7 @@ type linkFacts struct {
 	Description string `json:"description"`
 }
 
-func (f *linkFacts) title() string        { return f.Description }
-func (f *linkFacts) rows(*terminal.Table) {}
+func (f *linkFacts) title() string { return f.Description }
 
 // describeLink is nil where no method can read the file.
 func describeLink(path string) facts {

@@ -12,7 +12,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/fleet"
@@ -20,6 +19,7 @@ import (
 	"github.com/dploda/dploda/internal/parts"
 	"github.com/dploda/dploda/internal/runner/tasks"
 	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -154,7 +154,7 @@ func checkDisk(resolved *runplan.Plan, folder *rundir.Folder, copies, stored uin
 	n := resolved.SyntheticImages()
 	need := uint64(n) * (copies*uint64(resolved.ImageBytes()) + uint64(resolved.Base.Codec().Size()))
 	need -= min(need, stored)
-	free, err := checkpoint.Room(folder.Path())
+	free, err := disk.Room(folder.Path())
 	if err != nil || free >= need {
 		return err
 	}

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 
@@ -11,9 +10,6 @@ import (
 
 // admit needs no leader: invitations lie in the authority's folder, not in the replicated state.
 func (h *handler) admit(r *http.Request, _ certs.Peer, q certs.Application) (any, error) {
-	if h.Admit == nil {
-		return nil, Refused{errors.New("this coordinator admits no machines")}
-	}
 	return h.Admit(q)
 }
 

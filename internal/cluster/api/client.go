@@ -44,7 +44,6 @@ type Client struct {
 	last       string   // the coordinator that answered last
 	learned    []string // others that the cluster told of
 	remembered []string // as in the folder
-	answered   bool
 }
 
 // ClientOptions of NewClient.
@@ -123,13 +122,13 @@ func (c *Client) learn(addresses []string) {
 func (c *Client) note(address string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.answered, c.last = true, address
+	c.last = address
 }
 
 func (c *Client) knows() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.answered
+	return c.last != ""
 }
 
 // unreachable is a coordinator that gave no answer.
@@ -215,8 +214,9 @@ func cause(err error) error {
 	if outer := new(url.Error); errors.As(err, &outer) {
 		err = outer.Err
 	}
+	network, isNetwork := errors.AsType[net.Error](err)
 	switch text := err.Error(); {
-	case errors.Is(err, context.DeadlineExceeded) || isTimeout(err):
+	case errors.Is(err, context.DeadlineExceeded) || isNetwork && network.Timeout():
 		return errors.New("it does not answer in time")
 	case strings.Contains(text, "remote error: tls: bad certificate"), strings.Contains(text, "remote error: tls: certificate"):
 		return errors.New("it refuses this identity: see whether the certificate is of this cluster, has expired or was revoked")
@@ -226,11 +226,6 @@ func cause(err error) error {
 		return errors.New("what listens there is not a coordinator")
 	}
 	return err
-}
-
-func isTimeout(err error) bool {
-	var n net.Error
-	return errors.As(err, &n) && n.Timeout()
 }
 
 // call is ask for JSON: in is the body, nil for none, and out takes the answer.

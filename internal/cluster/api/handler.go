@@ -34,18 +34,18 @@ const (
 	versionHeader = "Dploda-Version"
 )
 
-// Options of NewHandler. Cluster, From and Now must be set.
+// Options of NewHandler. Those that say nothing of nil must be set.
 type Options struct {
 	Cluster Cluster
 	// From is who sent a request; false for a node without a certificate.
 	From func(*http.Request) (certs.Peer, bool)
 	// Refuse says why a node whose certificate is valid may not ask; nil refuses none.
 	Refuse func(certs.Peer) error
-	// Admit answers a machine that joins by an invitation; nil admits none.
+	// Admit answers a machine that joins by an invitation.
 	Admit func(certs.Application) (certs.Admission, error)
-	// SiteKeys serves the keys of joint runs; nil: no such routes.
+	// SiteKeys serves the keys of joint runs.
 	SiteKeys SiteKeys
-	// FinishSampling ends a job's sampling early; nil: no such route.
+	// FinishSampling ends a job's sampling early.
 	FinishSampling func(context.Context, jobs.ID) error
 	// EndedEarly reports that FinishSampling was done to a job; it may be nil.
 	EndedEarly func(jobs.ID) bool
@@ -95,6 +95,7 @@ func NewHandler(o Options) http.Handler {
 		"GET /v1/jobs/{job}":                     {inside, h.job},
 		"POST /v1/jobs/{job}/stop":               {operators, h.stop},
 		"POST /v1/jobs/{job}/start":              {operators, h.start},
+		"POST /v1/jobs/{job}/finish":             {operators, h.finishSampling},
 		"GET /v1/jobs/{job}/files":               {operators, h.files},
 		"GET /v1/status":                         {inside, h.status},
 		"POST /v1/tokens":                        {inside, withBody(h.token)},
@@ -110,19 +111,15 @@ func NewHandler(o Options) http.Handler {
 		"POST /v1/domains/{name}":                {operators, withBody(h.revise)},
 		"POST /v1/ledger/{run}/close":            {operators, h.closeRun},
 		"POST /v1/joint-runs/{run}/allow":        {coordinators, withBody(h.allow)},
+		"POST /v1/joint-runs/{run}/key":          {operators, h.siteKey},
+		"POST /v1/joint-runs/{run}/withdrawal":   {operators, withBody(h.withdrawal)},
 		"POST /v1/bases":                         {operators, h.offer},
 		"POST /v1/pieces/{hash}":                 {operators, h.piece},
 	} {
 		mux.Handle(pattern, h.guard(route.roles, asJSON(route.answer)))
 	}
 	mux.Handle("GET /v1/ledger", h.guard(operators, h.ledger))
-	if o.SiteKeys != nil {
-		mux.Handle("POST /v1/joint-runs/{run}/key", h.guard(operators, asJSON(h.siteKey)))
-		mux.Handle("POST /v1/joint-runs/{run}/withdrawal", h.guard(operators, asJSON(withBody(h.withdrawal))))
-	}
-	if o.FinishSampling != nil {
-		mux.Handle("POST /v1/jobs/{job}/finish", h.guard(operators, asJSON(h.finishSampling)))
-	}
+
 	if o.CheckImages != nil {
 		mux.Handle("POST /v1/image-checks", h.guard(inside, asJSON(withBody(h.checkImages))))
 	}
@@ -283,27 +280,19 @@ func badRequest(format string, args ...any) error {
 func (h *handler) fail(w http.ResponseWriter, err error) {
 	p := problem{Error: err.Error()}
 	status := http.StatusServiceUnavailable
-	var (
-		with    statusError
-		other   NotLeader
-		refused Refused
-		large   *http.MaxBytesError
-	)
-	switch {
-	case errors.As(err, &large):
+	if large, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		status, p.Error = http.StatusRequestEntityTooLarge, fmt.Sprintf("a request may have %d bytes, not more", large.Limit)
-	case errors.As(err, &with):
+		w.Header().Set("Connection", "close") // what follows is not read
+	} else if with, ok := errors.AsType[statusError](err); ok {
 		status = with.status
-	case errors.As(err, &other):
+	} else if other, ok := errors.AsType[NotLeader](err); ok {
 		if p.Leader = other.Leader; p.Leader != "" {
 			status = http.StatusMisdirectedRequest
 		}
-	case errors.As(err, &refused):
+	} else if errors.As(err, new(Refused)) {
 		status = http.StatusConflict
 	}
-	if status == http.StatusRequestEntityTooLarge {
-		w.Header().Set("Connection", "close") // what follows is not read
-	}
+
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(p) // a client that went away needs no answer

@@ -2,6 +2,7 @@ package api
 
 import (
 	"github.com/dploda/dploda/internal/cluster/jobs"
+	"slices"
 )
 
 // SubmitRequest asks for a new job. The client draws its id, so that it may ask
@@ -62,11 +63,7 @@ func newJob(v jobs.View, j jobs.Job) Job {
 	if j.Run != (jobs.ID{}) {
 		out.Run = j.Run.String()
 	}
-	for i, id := range v.Queue {
-		if id == j.Job {
-			out.Position = i + 1
-		}
-	}
+	out.Position = slices.Index(v.Queue, j.Job) + 1
 	return out
 }
 

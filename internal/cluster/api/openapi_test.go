@@ -227,10 +227,7 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 	}
 	manifest, pieceHash := jobs.Hash(sha256.Sum256(base.Encode())), jobs.Hash(sha256.Sum256(piece))
 	token := NewToken(s.issue("op", certs.Operator).AuthorityKey())
-	candidate, err := certs.NewCandidate()
-	if err != nil {
-		t.Fatal(err)
-	}
+	candidate := certs.NewCandidate()
 	asked := map[string]bool{}
 	for _, q := range []struct {
 		client *http.Client

@@ -215,10 +215,7 @@ func TestTokens(t *testing.T) {
 	join := func(tok Token, name string) (*certs.Identity, error) {
 		h := &http.Client{Transport: &http.Transport{TLSClientConfig: certs.JoinTLS([]string{"http/1.1"}, tok.Authority)}}
 		defer h.CloseIdleConnections()
-		candidate, err := certs.NewCandidate()
-		if err != nil {
-			t.Fatal(err)
-		}
+		candidate := certs.NewCandidate()
 		q := JoinRequest{Secret: tok.Secret[:], Worker: name, Key: candidate.Key()}
 		var id *certs.Identity
 		for range 2 { // again, as after a lost answer
@@ -299,10 +296,7 @@ func TestARevokedKeyDoesNotJoinAgain(t *testing.T) {
 	if err := s.operator("c1").CreateToken(t.Context(), token, "", time.Hour); err != nil {
 		t.Fatal(err)
 	}
-	candidate, err := certs.NewCandidate()
-	if err != nil {
-		t.Fatal(err)
-	}
+	candidate := certs.NewCandidate()
 	join := func() (certs.Grant, error) {
 		return s.operator("c1").Join(t.Context(), JoinRequest{Secret: token.Secret[:], Worker: "w", Key: candidate.Key()})
 	}

@@ -130,7 +130,6 @@ func (c *Client) Ledger(ctx context.Context) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		defer resp.Body.Close()
 		return readBody(resp, math.MaxInt64)
 	})
 }

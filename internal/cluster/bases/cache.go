@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -280,17 +281,10 @@ func (c *Cache) makeRoom(base Hash, bytes int64) error {
 		old = append(old, b)
 	}
 	excess := max(total-c.Limit, missing-int64(min(free, math.MaxInt64)))
-	for excess > 0 && len(old) > 0 {
-		oldest := 0
-		for i, b := range old {
-			if b.used.Before(old[oldest].used) {
-				oldest = i
-			}
-		}
-		b := old[oldest]
-		old = append(old[:oldest], old[oldest+1:]...)
-		if time.Since(b.used) < inUse {
-			continue
+	slices.SortStableFunc(old, func(a, b held) int { return a.used.Compare(b.used) })
+	for _, b := range old {
+		if excess <= 0 || time.Since(b.used) < inUse {
+			break
 		}
 		if err := os.RemoveAll(b.path); err != nil {
 			return c.explain(err)

@@ -15,6 +15,8 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"sync"
 	"time"
 
@@ -104,7 +106,7 @@ type Node struct {
 	ordering sync.Mutex // held while a change of private files is dealt out
 	sequence uint64     // of the last one; guarded by ordering
 
-	public publicFiles
+	public sync.Mutex // guards what a collection of public files may remove
 
 	mu      sync.Mutex
 	closed  bool
@@ -187,25 +189,12 @@ const (
 	maxPathParts = 8
 )
 
-// validPath allows names of letters, digits, '-', '_' and '.', with slashes
-// between; none begins with a point.
+// pathPattern allows names of letters, digits, '-', '_' and '.', with slashes between; none begins with
+// a point or a dash.
+var pathPattern = regexp.MustCompile(`^\w[\w.-]*(/\w[\w.-]*)*$`)
+
 func validPath(path string) error {
-	parts, begin := 0, true
-	for _, c := range []byte(path) {
-		switch {
-		case c == '/' && !begin:
-			begin = true
-			continue
-		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9', c == '_', (c == '-' || c == '.') && !begin:
-		default:
-			return fmt.Errorf("%.64q is not a path of replicated files", path)
-		}
-		if begin {
-			parts++
-		}
-		begin = false
-	}
-	if begin || parts > maxPathParts || len(path) > maxPath {
+	if !pathPattern.MatchString(path) || strings.Count(path, "/") >= maxPathParts || len(path) > maxPath {
 		return fmt.Errorf("%.64q is not a path of replicated files", path)
 	}
 	return nil

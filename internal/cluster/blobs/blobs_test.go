@@ -203,11 +203,11 @@ func TestPutFindFetch(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, r := range []checkpoint.Ref{ref, ref2} {
-		if _, err := lead.Fetch(ctx, "runs/r1/sums", r); err != nil || !lead.holds(t, "runs/r1/sums", r) {
+		if err := lead.Fetch(ctx, "runs/r1/sums", r); err != nil || !lead.holds(t, "runs/r1/sums", r) {
 			t.Error(err)
 		}
 	}
-	if _, err := lead.Fetch(ctx, "runs/r1/sums", checkpoint.Ref{Label: "none"}); !errors.Is(err, ErrNotFound) {
+	if err := lead.Fetch(ctx, "runs/r1/sums", checkpoint.Ref{Label: "none"}); !errors.Is(err, ErrNotFound) {
 		t.Error(err)
 	}
 }

@@ -205,24 +205,24 @@ func (n *Node) keep(path string, ref checkpoint.Ref, b []byte) ([]checkpoint.Sec
 	return sections, err
 }
 
-// Fetch returns a file of this replica or, if it is missing or damaged here, of
-// another that has it whole, and keeps it. It is for every replica.
-func (n *Node) Fetch(ctx context.Context, path string, ref checkpoint.Ref) ([]checkpoint.Section, error) {
+// Fetch brings a file that is missing or damaged here from another replica that has it whole. It is
+// for every replica.
+func (n *Node) Fetch(ctx context.Context, path string, ref checkpoint.Ref) error {
 	store, err := n.Store(path)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if sections, err := store.Get(ref); err == nil {
-		return sections, nil
+	if _, err := store.Get(ref); err == nil {
+		return nil
 	}
 	b, err := n.ask(ctx, request{method: http.MethodGet, url: blobURL, path: path, ref: ref, limit: MaxBlob}, func(b []byte) error {
 		_, err := decode(b, ref)
 		return err
 	})
-	if err != nil {
-		return nil, err
+	if err == nil {
+		_, err = n.keep(path, ref, b)
 	}
-	return n.keep(path, ref, b)
+	return err
 }
 
 // ask returns the first answer that check accepts. A replica that is slow is

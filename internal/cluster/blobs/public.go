@@ -10,8 +10,8 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/dploda/dploda/checkpoint"
@@ -30,9 +30,6 @@ const (
 	publicFolder = "bases"
 	maxHold      = 1 << 20 // bytes of a question for many files
 )
-
-// publicFiles guards what a collection may remove.
-type publicFiles struct{ sync.Mutex }
 
 func publicPath(hash [32]byte) string { return publicFolder + "/" + hex.EncodeToString(hash[:]) }
 
@@ -224,8 +221,8 @@ func (n *Node) hold(w http.ResponseWriter, c *call) error {
 		return errors.New("the request does not ask for hashes")
 	}
 	var hashes [][32]byte
-	for k := 0; k < len(c.body); k += 32 {
-		hashes = append(hashes, [32]byte(c.body[k:]))
+	for hash := range slices.Chunk(c.body, 32) {
+		hashes = append(hashes, [32]byte(hash))
 	}
 	lacking, err := n.holdHere(c.term, c.from, hashes)
 	if err != nil {

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
+	"slices"
 	"strings"
 )
 
@@ -80,56 +82,23 @@ func Decode(raw []byte) (ID, Entry, error) {
 	return v.ID, e, nil
 }
 
-func decodeEntry(kind string, body []byte) (Entry, error) {
-	switch kind {
-	case Submit{}.kind():
-		return decodeAs[Submit](body)
-	case Begin{}.kind():
-		return decodeAs[Begin](body)
-	case StageDone{}.kind():
-		return decodeAs[StageDone](body)
-	case NameCheckpoint{}.kind():
-		return decodeAs[NameCheckpoint](body)
-	case Finish{}.kind():
-		return decodeAs[Finish](body)
-	case StopJob{}.kind():
-		return decodeAs[StopJob](body)
-	case StartJob{}.kind():
-		return decodeAs[StartJob](body)
-	case AddToken{}.kind():
-		return decodeAs[AddToken](body)
-	case UseToken{}.kind():
-		return decodeAs[UseToken](body)
-	case Meet{}.kind():
-		return decodeAs[Meet](body)
-	case Evict{}.kind():
-		return decodeAs[Evict](body)
-	case Readmit{}.kind():
-		return decodeAs[Readmit](body)
-	case Agree{}.kind():
-		return decodeAs[Agree](body)
-	case Announce{}.kind():
-		return decodeAs[Announce](body)
-	case Forget{}.kind():
-		return decodeAs[Forget](body)
-	case Destroyed{}.kind():
-		return decodeAs[Destroyed](body)
-	case Allow{}.kind():
-		return decodeAs[Allow](body)
-	case Resubmit{}.kind():
-		return decodeAs[Resubmit](body)
-	case Requirement{}.kind():
-		return decodeAs[Requirement](body)
-	}
-	return nil, fmt.Errorf("an entry has the unknown kind %q", kind)
+// entryTypes has a value of every type of Entry.
+var entryTypes = []Entry{
+	Submit{}, Begin{}, StageDone{}, NameCheckpoint{}, Finish{}, StopJob{}, StartJob{}, Resubmit{},
+	AddToken{}, UseToken{}, Meet{}, Evict{}, Readmit{},
+	Agree{}, Announce{}, Forget{}, Destroyed{}, Allow{}, Requirement{},
 }
 
-func decodeAs[E Entry](body []byte) (Entry, error) {
-	var e E
-	if err := unmarshal(body, &e); err != nil {
-		return nil, fmt.Errorf("an entry of the kind %s cannot be read: %w", e.kind(), err)
+func decodeEntry(kind string, body []byte) (Entry, error) {
+	i := slices.IndexFunc(entryTypes, func(e Entry) bool { return e.kind() == kind })
+	if i < 0 {
+		return nil, fmt.Errorf("an entry has the unknown kind %q", kind)
 	}
-	return e, nil
+	e := reflect.New(reflect.TypeOf(entryTypes[i]))
+	if err := unmarshal(body, e.Interface()); err != nil {
+		return nil, fmt.Errorf("an entry of the kind %s cannot be read: %w", kind, err)
+	}
+	return e.Elem().Interface().(Entry), nil
 }
 
 // marshal writes JSON on one line without a line break.

@@ -20,9 +20,7 @@
 // an example is ever part of it.
 package jobs
 
-// Entry is one of Submit, Begin, StageDone, NameCheckpoint, Finish, StopJob,
-// StartJob, AddToken, UseToken, Meet, Evict, Readmit, Agree,
-// Announce, Forget, Destroyed, Requirement, Allow and Resubmit.
+// Entry is a change of the state; entryTypes lists its types.
 type Entry interface {
 	kind() string
 	validate() error
@@ -83,7 +81,7 @@ type File struct {
 
 // NameCheckpoint names a checkpoint of a phase. It is proposed only after the
 // checkpoint is durable on a quorum. The newest KeepCheckpoints of a phase stay
-// named; the answer says which are superseded.
+// named.
 type NameCheckpoint struct {
 	Job ID `json:"job"`
 	Checkpoint

@@ -37,10 +37,8 @@ func (e Allow) validate() error {
 		return errors.New("a permission needs a run and a roster")
 	case e.Relay == "" || len(e.Relay) > maxText || !plainText(e.Relay):
 		return fmt.Errorf("%.100q is not the URL of a relay", e.Relay)
-	case !validNode(e.By):
-		return nodeError("a coordinator", e.By)
 	}
-	return checkTime(e.Time)
+	return cmp.Or(checkNode("a coordinator", e.By), checkTime(e.Time))
 }
 
 func (e Resubmit) validate() error {

@@ -66,12 +66,7 @@ func filled[T any](list *[]T) {
 
 // Answer is the machine's own word on one entry. Err is nil exactly if the
 // entry is in the state.
-type Answer struct {
-	Err error
-	// Superseded are the checkpoints that a NameCheckpoint took the names of.
-	// Their files may go, if nothing else names the same hash.
-	Superseded []Checkpoint
-}
+type Answer struct{ Err error }
 
 // View returns a copy of the machine's state.
 func (m *Machine) View() View {
@@ -95,9 +90,9 @@ func (m *Machine) Apply(raw []byte) Answer {
 		}
 		return Answer{}
 	}
-	changed, answer := m.carryOut(e)
-	if answer.Err != nil {
-		return answer
+	changed, err := m.carryOut(e)
+	if err != nil {
+		return Answer{Err: err}
 	}
 	if changed {
 		m.s.Entries++
@@ -110,59 +105,54 @@ func (m *Machine) Apply(raw []byte) Answer {
 		}
 		m.s.Applied = slices.Delete(m.s.Applied, 0, extra)
 	}
-	return answer
+	return Answer{}
 }
 
 // carryOut reports whether e changed something: a proposer may ask for what is
 // so already.
-func (m *Machine) carryOut(e Entry) (changed bool, a Answer) {
+func (m *Machine) carryOut(e Entry) (changed bool, err error) {
 	switch e := e.(type) {
 	case Submit:
-		changed, a.Err = m.submit(e)
+		return m.submit(e)
 	case AddToken:
-		changed, a.Err = m.addToken(e)
+		return m.addToken(e)
 	case UseToken:
-		changed, a.Err = m.useToken(e)
+		return m.useToken(e)
 	case Meet:
-		changed = m.meet(e)
+		return m.meet(e), nil
 	case Evict:
-		changed = m.evict(e)
+		return m.evict(e), nil
 	case Readmit:
-		changed, a.Err = m.readmit(e)
+		return m.readmit(e)
 	case Agree:
-		changed, a.Err = m.agree(e)
+		return m.agree(e)
 	case Announce:
-		changed, a.Err = m.announce(e)
+		return m.announce(e)
 	case Forget:
-		changed = m.forget(e)
+		return m.forget(e), nil
 	case Destroyed:
-		changed, a.Err = m.destroyed(e)
+		return m.destroyed(e)
 	case Requirement:
-		changed, a.Err = m.require(e)
+		return m.require(e)
 	case Allow:
 		m.allow(e)
-		changed = true
+		return true, nil
 	case Resubmit:
-		changed, a.Err = m.ofJob(e.Job, func(j *Job) (bool, error) { return m.resubmit(j, e) })
+		return m.ofJob(e.Job, func(j *Job) (bool, error) { return m.resubmit(j, e) })
 	case Begin:
-		changed, a.Err = m.ofJob(e.Job, func(j *Job) (bool, error) { return m.beginJob(j, e) })
+		return m.ofJob(e.Job, func(j *Job) (bool, error) { return m.beginJob(j, e) })
 	case StageDone:
-		changed, a.Err = m.ofJob(e.Job, func(j *Job) (bool, error) { return j.stageDone(e) })
+		return m.ofJob(e.Job, func(j *Job) (bool, error) { return j.stageDone(e) })
 	case NameCheckpoint:
-		changed, a.Err = m.ofJob(e.Job, func(j *Job) (changed bool, err error) {
-			changed, a.Superseded, err = j.nameCheckpoint(e.Checkpoint)
-			return changed, err
-		})
+		return m.ofJob(e.Job, func(j *Job) (bool, error) { return j.nameCheckpoint(e.Checkpoint) })
 	case Finish:
-		changed, a.Err = m.ofJob(e.Job, func(j *Job) (bool, error) { return m.finish(j, e) })
+		return m.ofJob(e.Job, func(j *Job) (bool, error) { return m.finish(j, e) })
 	case StopJob:
-		changed, a.Err = m.ofJob(e.Job, m.stop)
+		return m.ofJob(e.Job, m.stop)
 	case StartJob:
-		changed, a.Err = m.ofJob(e.Job, m.start)
-	default:
-		a.Err = fmt.Errorf("there is no rule for %T", e)
+		return m.ofJob(e.Job, m.start)
 	}
-	return changed, a
+	return false, fmt.Errorf("there is no rule for %T", e)
 }
 
 func (m *Machine) ofJob(id ID, do func(*Job) (bool, error)) (bool, error) {
@@ -258,12 +248,12 @@ func (j *Job) stageDone(e StageDone) (changed bool, err error) {
 	return changed || !done, nil
 }
 
-func (j *Job) nameCheckpoint(c Checkpoint) (bool, []Checkpoint, error) {
+func (j *Job) nameCheckpoint(c Checkpoint) (bool, error) {
 	if err := j.mustRun(); err != nil {
-		return false, nil, err
+		return false, err
 	}
 	if err := j.checkCharges(c); err != nil {
-		return false, nil, err
+		return false, err
 	}
 	named := j.Named(c.Phase)
 	if len(named) == 0 {
@@ -272,27 +262,26 @@ func (j *Job) nameCheckpoint(c Checkpoint) (bool, []Checkpoint, error) {
 			phases[other.Phase] = true
 		}
 		if len(phases) > maxPhases {
-			return false, nil, fmt.Errorf("job %s has %d phases, more cannot be", j.Job.Short(), maxPhases)
+			return false, fmt.Errorf("job %s has %d phases, more cannot be", j.Job.Short(), maxPhases)
 		}
 	} else {
 		last := named[len(named)-1]
 		switch {
 		case slices.Contains(named, c):
-			return false, nil, nil
+			return false, nil
 		case c.Commits == last.Commits && c.Charges == last.Charges: // made again, by another leader
 			j.Checkpoints[slices.Index(j.Checkpoints, last)] = c
-			return true, []Checkpoint{last}, nil
+			return true, nil
 		case c.Commits < last.Commits || c.Charges < last.Charges:
-			return false, nil, fmt.Errorf("a checkpoint of job %s after %d commits and %d charges of phase %s, where one after %d and %d is named",
+			return false, fmt.Errorf("a checkpoint of job %s after %d commits and %d charges of phase %s, where one after %d and %d is named",
 				j.Job.Short(), c.Commits, c.Charges, c.Phase, last.Commits, last.Charges)
 		}
 	}
 	j.Checkpoints = append(j.Checkpoints, c)
-	if len(named) < KeepCheckpoints {
-		return true, nil, nil
+	if len(named) >= KeepCheckpoints {
+		j.Checkpoints = slices.DeleteFunc(j.Checkpoints, func(other Checkpoint) bool { return other == named[0] })
 	}
-	j.Checkpoints = slices.DeleteFunc(j.Checkpoints, func(other Checkpoint) bool { return other == named[0] })
-	return true, named[:1], nil
+	return true, nil
 }
 
 func (m *Machine) finish(j *Job, e Finish) (bool, error) {

@@ -265,8 +265,8 @@ func (v View) check() error {
 		tokens[t.Token] = true
 	}
 	for name := range v.Workers {
-		if !validNode(name) {
-			return nodeError("a worker", name)
+		if err := checkNode("a worker", name); err != nil {
+			return err
 		}
 	}
 	for name, reason := range v.Evicted {
@@ -296,8 +296,8 @@ func (j Job) check(queued, running bool) error {
 		return err
 	}
 	for _, s := range j.Stages {
-		if !validName(s) {
-			return nameError("a stage", s)
+		if err := checkName("a stage", s); err != nil {
+			return err
 		}
 	}
 	for _, c := range j.Checkpoints {

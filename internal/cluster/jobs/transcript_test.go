@@ -161,8 +161,13 @@ func (w *world) apply(raw []byte) string {
 		return "is so already"
 	}
 	out := "accepted"
-	for _, c := range a.Superseded {
-		out += fmt.Sprintf("; the checkpoint of %s after %d commits is superseded", c.Phase, c.Commits)
+	for _, now := range after.Jobs {
+		then, _ := before.Job(now.Job)
+		for _, c := range then.Checkpoints {
+			if !slices.Contains(now.Checkpoints, c) {
+				out += fmt.Sprintf("; the checkpoint of %s after %d commits is superseded", c.Phase, c.Commits)
+			}
+		}
 	}
 	return out
 }

@@ -25,7 +25,7 @@ func (e Submit) validate() error {
 	case e.Job == ID{}:
 		return errors.New("a job needs an id")
 	case !validName(e.Name):
-		return nameError("a job", e.Name)
+		return checkName("a job", e.Name)
 	case e.Kind != Run && e.Kind != Pretrain && !e.Kind.PostProcesses():
 		return fmt.Errorf("a job of the kind %q: it is %q, %q, %q or %q", e.Kind, Run, Pretrain, Sample, Retrain)
 	case e.Kind.PostProcesses() && (e.Data != "" || e.TestSeed != nil):
@@ -36,10 +36,8 @@ func (e Submit) validate() error {
 		return fmt.Errorf("job %s is a pre-training, whose draws follow from its config's seed: it takes no test seed", e.Name)
 	case len(e.Data) > maxFolder || !plainText(e.Data):
 		return fmt.Errorf("the data folder of job %s is not the path of a folder", e.Name)
-	case !validNode(e.By):
-		return nodeError("an operator", e.By)
 	}
-	return cmp.Or(checkConfig(e.Name, e.Config), checkTime(e.Time))
+	return cmp.Or(checkNode("an operator", e.By), checkConfig(e.Name, e.Config), checkTime(e.Time))
 }
 
 func checkConfig(job, config string) error {
@@ -57,11 +55,8 @@ func checkConfig(job, config string) error {
 func (e Begin) validate() error { return checkJob(e.Job) }
 
 func (e StageDone) validate() error {
-	if err := checkJob(e.Job); err != nil {
+	if err := cmp.Or(checkJob(e.Job), checkName("a stage", e.Stage)); err != nil {
 		return err
-	}
-	if !validName(e.Stage) {
-		return nameError("a stage", e.Stage)
 	}
 	if len(e.Files) > MaxFiles {
 		return fmt.Errorf("stage %s names %d files at once, %d are allowed; name them in several entries", e.Stage, len(e.Files), MaxFiles)
@@ -88,17 +83,12 @@ func checkFiles(files []File) error {
 	return nil
 }
 
-func (e NameCheckpoint) validate() error {
-	if err := checkJob(e.Job); err != nil {
-		return err
-	}
-	return e.Checkpoint.check()
-}
+func (e NameCheckpoint) validate() error { return cmp.Or(checkJob(e.Job), e.Checkpoint.check()) }
 
 func (c Checkpoint) check() error {
 	switch {
 	case !validName(c.Phase):
-		return nameError("a phase", c.Phase)
+		return checkName("a phase", c.Phase)
 	case c.Charges != 0 && c.Charges < c.Commits:
 		return fmt.Errorf("a checkpoint of phase %s with fewer charges than commits", c.Phase)
 	case c.Size < 0:
@@ -135,9 +125,9 @@ func (e StartJob) validate() error { return checkJob(e.Job) }
 func (e AddToken) validate() error {
 	switch {
 	case e.Worker != "" && !validNode(e.Worker):
-		return nodeError("a worker", e.Worker)
+		return checkNode("a worker", e.Worker)
 	case !validNode(e.By):
-		return nodeError("an operator", e.By)
+		return checkNode("an operator", e.By)
 	case e.Expires <= e.Time:
 		return errors.New("a token that expires before it is made")
 	case e.Expires > e.Time+MaxTokenLife:
@@ -147,8 +137,8 @@ func (e AddToken) validate() error {
 }
 
 func (e UseToken) validate() error {
-	if !validNode(e.Worker) {
-		return nodeError("a worker", e.Worker)
+	if err := checkNode("a worker", e.Worker); err != nil {
+		return err
 	}
 	if e.Key == (Hash{}) {
 		return fmt.Errorf("worker %s has no key", e.Worker)
@@ -156,26 +146,11 @@ func (e UseToken) validate() error {
 	return checkTime(e.Time)
 }
 
-func (e Meet) validate() error {
-	if !validNode(e.Worker) {
-		return nodeError("a worker", e.Worker)
-	}
-	return nil
-}
+func (e Meet) validate() error { return checkNode("a worker", e.Worker) }
 
-func (e Evict) validate() error {
-	if !validNode(e.Worker) {
-		return nodeError("a worker", e.Worker)
-	}
-	return checkText(e.Reason)
-}
+func (e Evict) validate() error { return cmp.Or(checkNode("a worker", e.Worker), checkText(e.Reason)) }
 
-func (e Readmit) validate() error {
-	if !validNode(e.Worker) {
-		return nodeError("a worker", e.Worker)
-	}
-	return nil
-}
+func (e Readmit) validate() error { return checkNode("a worker", e.Worker) }
 
 func checkJob(id ID) error {
 	if id == (ID{}) {
@@ -220,12 +195,18 @@ func validNode(s string) bool {
 	return 1 <= len(s) && len(s) <= maxName
 }
 
-func nameError(what, name string) error {
-	return fmt.Errorf("%q cannot name %s: use 1 to %d letters, digits, '.', '-' or '_'", name, what, maxName)
+func checkName(what, name string) error {
+	if !validName(name) {
+		return fmt.Errorf("%q cannot name %s: use 1 to %d letters, digits, '.', '-' or '_'", name, what, maxName)
+	}
+	return nil
 }
 
-func nodeError(what, name string) error {
-	return fmt.Errorf("%q cannot name %s: use 1 to %d letters, digits, '-' or '_'", name, what, maxName)
+func checkNode(what, name string) error {
+	if !validNode(name) {
+		return fmt.Errorf("%q cannot name %s: use 1 to %d letters, digits, '-' or '_'", name, what, maxName)
+	}
+	return nil
 }
 
 // validPath reports whether p names a file below a folder, in the one way that

@@ -3,6 +3,7 @@ package peer
 import (
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"time"
 )
@@ -26,13 +27,11 @@ func newQueue(addr net.Addr) *queue {
 
 // put waits until somebody accepts conn, for the time of a handshake at most.
 func (q *queue) put(conn net.Conn) bool {
-	timer := time.NewTimer(handshakeTime)
-	defer timer.Stop()
 	select {
 	case q.conns <- conn:
 		return true
 	case <-q.done:
-	case <-timer.C:
+	case <-time.After(handshakeTime):
 	}
 	return false
 }
@@ -94,33 +93,24 @@ func (c *queued) Close() error {
 // crowd are connections of whom nothing is known yet, max at most.
 type crowd struct {
 	max   int
-	next  uint64
-	conns map[net.Conn]uint64 // the order in which they came
+	conns []net.Conn // the oldest first
 }
 
 // add makes room for conn by closing the oldest if needed.
 func (c *crowd) add(conn net.Conn) {
-	if c.conns == nil {
-		c.conns = map[net.Conn]uint64{}
-	}
 	if len(c.conns) >= c.max {
-		var oldest net.Conn
-		for other, at := range c.conns {
-			if oldest == nil || at < c.conns[oldest] {
-				oldest = other
-			}
-		}
-		oldest.Close()
-		delete(c.conns, oldest)
+		c.conns[0].Close()
+		c.conns = slices.Delete(c.conns, 0, 1)
 	}
-	c.next++
-	c.conns[conn] = c.next
+	c.conns = append(c.conns, conn)
 }
 
-func (c *crowd) remove(conn net.Conn) { delete(c.conns, conn) }
+func (c *crowd) remove(conn net.Conn) {
+	c.conns = slices.DeleteFunc(c.conns, func(other net.Conn) bool { return other == conn })
+}
 
 func (c *crowd) closeAll() {
-	for conn := range c.conns {
+	for _, conn := range c.conns {
 		conn.Close()
 	}
 }

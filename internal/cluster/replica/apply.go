@@ -36,7 +36,7 @@ func (n *Node) Apply(data []byte, timeout time.Duration) (any, error) {
 // Barrier returns once everything that was committed before is applied here. It
 // succeeds on a leader only.
 func (n *Node) Barrier(timeout time.Duration) error {
-	return n.explained(within(time.Now().Add(timeout), n.raft.Barrier))
+	return n.explain(within(time.Now().Add(timeout), n.raft.Barrier))
 }
 
 var errTime = errors.New("no answer in time")
@@ -48,26 +48,19 @@ func within(deadline time.Time, ask func(left time.Duration) raft.Future) error 
 	left := max(time.Until(deadline), 1)
 	done := make(chan error, 1)
 	go func() { done <- ask(left).Error() }()
-	timer := time.NewTimer(left)
-	defer timer.Stop()
 	select {
 	case err := <-done:
 		return err
-	case <-timer.C:
+	case <-time.After(left):
 		return errTime
 	}
-}
-
-func (n *Node) explained(err error) error {
-	if err == nil {
-		return nil
-	}
-	return n.explain(err)
 }
 
 // explain says what a person can do about a log that cannot be written.
 func (n *Node) explain(err error) error {
 	switch {
+	case err == nil:
+		return nil
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress):
 		if id, address := n.Leader(); id != "" && id != n.id {
 			return fmt.Errorf("this replica does not lead, %s at %s does: %w", Name(id), address, ErrNotLeader)

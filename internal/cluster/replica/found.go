@@ -37,10 +37,10 @@ func Found(dir string, id raft.ServerID, address raft.ServerAddress, entries [][
 	for i, data := range entries {
 		logs = append(logs, &raft.Log{Index: uint64(i) + 2, Term: term, Type: raft.LogCommand, Data: data})
 	}
-	if err := store.SetUint64([]byte("CurrentTerm"), term); err != nil {
-		return fmt.Errorf("the ledger in %s cannot be begun: %w", dir, err)
+	if err = store.SetUint64(currentTerm, term); err == nil {
+		err = store.StoreLogs(logs)
 	}
-	if err := store.StoreLogs(logs); err != nil {
+	if err != nil {
 		return fmt.Errorf("the ledger in %s cannot be begun: %w", dir, err)
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/dploda/dploda/checkpoint"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 const (
@@ -44,10 +45,7 @@ func ReadOrMakeID(dir, name string) (raft.ServerID, error) {
 }
 
 // HasID reports whether dir is a replica's of a cluster.
-func HasID(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, idFile))
-	return err == nil
-}
+func HasID(dir string) bool { return disk.Exists(dir, idFile) }
 
 // HasLog reports whether dir holds a replica's log, readable or not. An empty file is none: it
 // was about to be made, or was lost.

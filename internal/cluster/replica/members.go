@@ -129,7 +129,7 @@ func (n *Node) AddReplica(id raft.ServerID, address raft.ServerAddress, timeout 
 	}
 	// Also of one that is a voter there already, whose own log may name it elsewhere: see
 	// Readdress.
-	return n.explained(within(deadline, func(left time.Duration) raft.Future { return n.raft.AddVoter(id, address, 0, left) }))
+	return n.explain(within(deadline, func(left time.Duration) raft.Future { return n.raft.AddVoter(id, address, 0, left) }))
 }
 
 // caughtUp waits until the log of id holds what was committed when it was asked.
@@ -183,7 +183,7 @@ func (n *Node) remove(id raft.ServerID, servers []Server, deadline time.Time) er
 	if reachable, all := voters(rest); all == 0 || reachable < all/2+1 {
 		return fmt.Errorf("without replica %s only %d of %d replicas would be reachable and the cluster would stand still: bring another back first", Name(id), reachable, all)
 	}
-	return n.explained(within(deadline, func(left time.Duration) raft.Future { return n.raft.RemoveServer(id, 0, left) }))
+	return n.explain(within(deadline, func(left time.Duration) raft.Future { return n.raft.RemoveServer(id, 0, left) }))
 }
 
 // nearlyEqual is by how many entries a replica may be behind another one and be as
@@ -216,24 +216,17 @@ func (n *Node) TransferLeadership(to raft.ServerID, timeout time.Duration) error
 	}
 	candidates := slices.DeleteFunc(servers, func(s Server) bool { return s.ID == n.id || !s.Voter || !s.Reachable })
 	slices.SortFunc(candidates, func(a, b Server) int {
-		if far := cmp.Compare(b.LastIndex/nearlyEqual, a.LastIndex/nearlyEqual); far != 0 {
-			return far
-		}
-		switch after := a.ID > n.id; {
-		case after == (b.ID > n.id):
-			return cmp.Compare(a.ID, b.ID)
-		case after:
-			return -1
-		}
-		return 1
+		round := map[bool]int{false: 1} // those after this replica come first
+		return cmp.Or(
+			cmp.Compare(b.LastIndex/nearlyEqual, a.LastIndex/nearlyEqual),
+			cmp.Compare(round[a.ID > n.id], round[b.ID > n.id]),
+			cmp.Compare(a.ID, b.ID),
+		)
 	})
 	err := errors.New("no other replica that could lead is reachable")
 	for _, s := range candidates {
 		err = within(deadline, func(time.Duration) raft.Future { return n.raft.LeadershipTransferToServer(s.ID, s.Address) })
-		if err == nil {
-			return nil
-		}
-		if !n.Leads().Leading {
+		if err == nil || !n.Leads().Leading {
 			return nil
 		}
 	}
@@ -243,21 +236,16 @@ func (n *Node) TransferLeadership(to raft.ServerID, timeout time.Duration) error
 // Stats are for metrics.
 type Stats struct {
 	Term, LastIndex, CommitIndex, AppliedIndex uint64
-	// LastContact is how long ago this follower heard of its leader; 0 on a leader.
-	LastContact time.Duration
-	Servers     []Server
+	Servers                                    []Server
 }
 
 // Stats returns them as they are now.
 func (n *Node) Stats() Stats {
-	s := Stats{
+	return Stats{
 		Term: n.raft.CurrentTerm(), LastIndex: n.raft.LastIndex(), CommitIndex: n.raft.CommitIndex(), AppliedIndex: n.raft.AppliedIndex(),
 		Servers: n.Servers(),
 	}
-	if last := n.raft.LastContact(); !last.IsZero() && n.raft.State() != raft.Leader {
-		s.LastContact = time.Since(last)
-	}
-	return s
+
 }
 
 // Turns returns nil if raft's own loop takes requests: that it does not lead is an

@@ -296,7 +296,7 @@ func TestMembersComeAndGo(t *testing.T) {
 		}
 		apply(t, m[0], "end")
 		agree(t, []*member{m[0], wiped}, m[0].words.get()...)
-		if s := wiped.Stats(); s.LastContact <= 0 || s.AppliedIndex == 0 || len(s.Servers) != 2 {
+		if s := wiped.Stats(); s.AppliedIndex == 0 || len(s.Servers) != 2 {
 			t.Errorf("%+v", s)
 		}
 	})

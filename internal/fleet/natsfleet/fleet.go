@@ -415,9 +415,7 @@ func wipe(buffers [][]byte) {
 func (f *Fleet) Abort(gen uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if gen > f.generation {
-		f.generation = gen
-	}
+	f.generation = max(f.generation, gen)
 	if f.step != nil && f.step.generation <= gen {
 		f.abandon()
 	}

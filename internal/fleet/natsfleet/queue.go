@@ -1,6 +1,7 @@
 package natsfleet
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/dploda/dploda/internal/fleet"
@@ -48,23 +49,14 @@ func (q *queue) take() (fleet.Event, bool) {
 func (q *queue) void(gen uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	kept := q.events[:0]
-	for _, e := range q.events {
-		switch e := e.(type) {
-		case fleet.Sum:
-			if e.Generation <= gen {
-				clear(e.Values)
-				continue
-			}
-		case fleet.Failed:
-			if e.Generation <= gen {
-				continue
-			}
+	q.events = slices.DeleteFunc(q.events, func(e fleet.Event) bool {
+		if sum, ok := e.(fleet.Sum); ok && sum.Generation <= gen {
+			clear(sum.Values)
+			return true
 		}
-		kept = append(kept, e)
-	}
-	clear(q.events[len(kept):])
-	q.events = kept
+		failed, ok := e.(fleet.Failed)
+		return ok && failed.Generation <= gen
+	})
 }
 
 func (q *queue) deliver() {

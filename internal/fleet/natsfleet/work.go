@@ -1,6 +1,7 @@
 package natsfleet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -198,11 +199,7 @@ func (f *Fleet) endPieces(state [32]byte, err error) {
 		if err == nil && p.state == state {
 			continue
 		}
-		if err == nil {
-			f.end(id, outcome{err: errReplaced})
-		} else {
-			f.end(id, outcome{err: err})
-		}
+		f.end(id, outcome{err: cmp.Or(err, errReplaced)})
 		f.carryOut(f.works.queue.Drop(id))
 	}
 }

@@ -40,9 +40,6 @@ func (q *Queue) UseClock(now func() time.Time) { q.clock = now }
 // ForgetPaces says that the pieces to come are of another sort.
 func (q *Queue) ForgetPaces() { clear(q.paces) }
 
-// Deal returns what is due because time has passed.
-func (q *Queue) Deal() []Action { return q.deal() }
-
 func (q *Queue) now() time.Time {
 	if q.clock == nil {
 		return time.Time{}

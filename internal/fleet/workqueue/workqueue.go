@@ -98,7 +98,7 @@ func (q *Queue) AddHinted(id uint64, h Hint) []Action {
 	q.order++
 	q.pieces[id] = &piece{order: q.order, failed: map[string]bool{}, size: float64(max(1, h.Size)), cutFor: h.For}
 	q.wait(id)
-	return q.deal()
+	return q.Deal()
 }
 
 // Drop forgets a piece.
@@ -138,7 +138,7 @@ func (q *Queue) Round() (out []Action) {
 			out = append(append(out, Settle{w.piece, name}), q.end(w.piece)...)
 		}
 	}
-	return append(out, q.deal()...)
+	return append(out, q.Deal()...)
 }
 
 // Ready says that a worker may be given work. Saying it again changes nothing.
@@ -147,7 +147,7 @@ func (q *Queue) Ready(worker string) []Action {
 		return nil
 	}
 	q.free[worker] = true
-	return q.deal()
+	return q.Deal()
 }
 
 // Pause says that a worker may not be given more for now.
@@ -163,7 +163,7 @@ func (q *Queue) Gone(worker string) []Action {
 			q.wait(w.piece)
 		}
 	}
-	return q.deal()
+	return q.Deal()
 }
 
 // Answer takes in a worker's answer for a piece. It changes nothing unless the
@@ -189,7 +189,7 @@ func (q *Queue) Answer(worker string, id uint64, failed, ready bool) []Action {
 	default:
 		out = append([]Action{Settle{Piece: id}}, q.end(id)...)
 	}
-	return append(out, q.deal()...)
+	return append(out, q.Deal()...)
 }
 
 // fail counts a worker's failure at a piece, which waits for another one, and reports whether
@@ -229,10 +229,10 @@ func (q *Queue) wait(id uint64) {
 	}
 }
 
-// deal gives the waiting pieces to those who are free: each to one that has not
+// Deal gives the waiting pieces to those who are free: each to one that has not
 // failed at it, if there is any such worker, busy or free. Who is free then helps those
 // who are slow.
-func (q *Queue) deal() []Action {
+func (q *Queue) Deal() []Action {
 	if len(q.free) == 0 {
 		return nil
 	}

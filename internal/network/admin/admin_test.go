@@ -267,9 +267,7 @@ func TestListenRefuses(t *testing.T) {
 	if err != nil || off.Addr() != "" || off.Close(context.Background()) != nil {
 		t.Errorf("off: %v, %v", off, err)
 	}
-	var none *Metrics
-	none.Coordinator(func(*Coordinator) { t.Error("called") })
-	none.Worker(func(*Worker) { t.Error("called") })
+
 }
 
 func TestQueryRefuses(t *testing.T) {

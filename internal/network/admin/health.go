@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 )
@@ -53,12 +54,7 @@ func (l *Loop) Ping() {
 func (l *Loop) End() {
 	l.of.mu.Lock()
 	defer l.of.mu.Unlock()
-	for i, other := range l.of.loops {
-		if other == l {
-			l.of.loops = append(l.of.loops[:i:i], l.of.loops[i+1:]...)
-			return
-		}
-	}
+	l.of.loops = slices.DeleteFunc(l.of.loops, func(other *Loop) bool { return other == l })
 }
 
 // Check registers a condition of readiness. Its error is one sentence on what is

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -25,21 +26,12 @@ const (
 
 var lossNames = [losses]string{"connection", "silent", "left", "failed", "evicted"}
 
-// JobState is the state of a job in the queue.
-type JobState int
+var jobStateNames = [...]string{"queued", "running", "stopping", "complete", "failed", "stopped"}
 
-// The states of jobs.
-const (
-	JobQueued JobState = iota
-	JobRunning
-	JobStopping
-	JobComplete
-	JobFailed
-	JobStopped
-	jobStates
-)
+const jobStates = len(jobStateNames)
 
-var jobStateNames = [jobStates]string{"queued", "running", "stopping", "complete", "failed", "stopped"}
+// CountJob adds one to Jobs. It panics unless state is one of jobs.State.
+func (c *Coordinator) CountJob(state string) { c.Jobs[slices.Index(jobStateNames[:], state)]++ }
 
 // WorkerPhase is what a worker is at.
 type WorkerPhase int
@@ -93,8 +85,7 @@ type Worker struct {
 // sample is larger.
 const scrapeEvery = 10 * time.Second
 
-// Metrics holds the numbers of one process. A nil Metrics takes updates and
-// forgets them. Its methods may be called from any goroutine.
+// Metrics holds the numbers of one process. Its methods may be called from any goroutine.
 type Metrics struct {
 	now     func() time.Time
 	started time.Time
@@ -121,9 +112,7 @@ func newMetrics(role, version string) *Metrics {
 
 // Coordinator changes a coordinator's numbers. change does not wait.
 func (m *Metrics) Coordinator(change func(*Coordinator)) {
-	if m == nil {
-		return
-	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	change(&m.coordinator)
@@ -131,9 +120,7 @@ func (m *Metrics) Coordinator(change func(*Coordinator)) {
 
 // Worker changes a worker's numbers. change does not wait.
 func (m *Metrics) Worker(change func(*Worker)) {
-	if m == nil {
-		return
-	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	change(&m.worker)

@@ -36,20 +36,15 @@ type Authority struct {
 }
 
 // NewAuthority makes the root of a new cluster under a random name.
-func NewAuthority() (*Authority, error) {
+func NewAuthority() (_ *Authority, err error) {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // never fails
-	a := &Authority{Cluster: hex.EncodeToString(b[:])}
-	public, key, err := ed25519.GenerateKey(nil)
-	if err != nil {
-		return nil, err
-	}
+	a := &Authority{Cluster: hex.EncodeToString(b[:]), key: newKey()}
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: rootName(a.Cluster)}, NotBefore: time.Now().Add(-backdate), NotAfter: time.Now().AddDate(rootYears, 0, 0),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLen: 1, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
-	a.key = key
-	a.cert, err = sign(template, template, public, key)
+	a.cert, err = sign(template, template, public(a.key), a.key)
 	a.root = a.cert
 	return a, err
 }
@@ -58,11 +53,8 @@ func rootName(cluster string) string { return "dploda cluster " + cluster }
 
 // Enroller returns an authority below the root that may sign workers only.
 func (a *Authority) Enroller() (*Authority, error) {
-	public, key, err := ed25519.GenerateKey(nil)
-	if err != nil {
-		return nil, err
-	}
-	cert, err := a.certifyEnroller(public)
+	key := newKey()
+	cert, err := a.certifyEnroller(public(key))
 	if err != nil {
 		return nil, err
 	}
@@ -80,15 +72,12 @@ func (a *Authority) certifyEnroller(key ed25519.PublicKey) (*x509.Certificate, e
 // Issue makes a key and its certificate. Hosts are the names and addresses at
 // which others reach the node.
 func (a *Authority) Issue(name string, role Role, hosts ...string) (*Identity, error) {
-	public, key, err := ed25519.GenerateKey(nil)
+	key := newKey()
+	chain, err := a.Certify(public(key), name, role, hosts...)
 	if err != nil {
 		return nil, err
 	}
-	chain, err := a.Certify(public, name, role, hosts...)
-	if err != nil {
-		return nil, err
-	}
-	return &Identity{Peer: newPeer(name, role, public), Cluster: a.Cluster, Chain: chain, key: key, root: a.root}, nil
+	return &Identity{Peer: newPeer(name, role, public(key)), Cluster: a.Cluster, Chain: chain, key: key, root: a.root}, nil
 }
 
 // Certify signs a key that its owner made, and returns its chain.
@@ -96,9 +85,7 @@ func (a *Authority) Certify(key ed25519.PublicKey, name string, role Role, hosts
 	if !wire.ValidName(name) {
 		return nil, fmt.Errorf("%q cannot name a node: use 1 to 64 letters, digits, '-' or '_'", name)
 	}
-	switch role {
-	case Coordinator, Worker, Sampler, Operator, Broker:
-	default:
+	if !role.known() {
 		return nil, fmt.Errorf("%q is no role; use coordinator, worker, operator or broker", role)
 	}
 	if a.chain != nil && role != Worker && role != Sampler {

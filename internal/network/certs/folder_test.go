@@ -250,10 +250,7 @@ func TestJoining(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	candidate, err := NewCandidate()
-	if err != nil {
-		t.Fatal(err)
-	}
+	candidate := NewCandidate()
 	if s := fmt.Sprintf("%v %+v %#v %x", candidate, candidate, candidate, candidate); s != "candidate candidate candidate candidate" {
 		t.Errorf("a candidate prints %s", s)
 	}
@@ -292,10 +289,7 @@ func TestJoining(t *testing.T) {
 	if _, err := candidate.Accept(grant, other.AuthorityKey()); err == nil || !strings.Contains(err.Error(), "the token names") {
 		t.Errorf("another authority's grant: %v", err)
 	}
-	second, err := NewCandidate()
-	if err != nil {
-		t.Fatal(err)
-	}
+	second := NewCandidate()
 	if _, err := second.Accept(grant, c.AuthorityKey()); err == nil || !strings.Contains(err.Error(), "not that of the certificate") {
 		t.Errorf("another's grant: %v", err)
 	}

@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -34,6 +35,10 @@ const (
 // Sampler stands in the certificate of a sampling-only worker, whose Peer.Role is Worker. Earlier
 // releases do not know it, and so refuse that worker. So does a listener that does not name it.
 const Sampler Role = "sampler"
+
+func (r Role) known() bool {
+	return slices.Contains([]Role{Coordinator, Worker, Sampler, Operator, Broker}, r)
+}
 
 // Peer is who a verified certificate says that its owner is.
 type Peer struct {
@@ -195,9 +200,7 @@ func readName(c *x509.Certificate) (Peer, string, error) {
 		return Peer{}, "", errors.New("the certificate shown is not one of dploda's")
 	}
 	role, name, _ := strings.Cut(strings.TrimPrefix(c.URIs[0].Path, "/"), "/")
-	switch Role(role) {
-	case Coordinator, Worker, Sampler, Operator, Broker:
-	default:
+	if !Role(role).known() {
 		return Peer{}, "", fmt.Errorf("a certificate with the unknown role %q was shown", role)
 	}
 	if !wire.ValidName(name) {

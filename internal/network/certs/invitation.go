@@ -13,6 +13,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // Invitation is the token with which machines join a cluster. It is a signing key, so the secret
@@ -72,10 +74,7 @@ func Withdraw(dir string) error {
 }
 
 // HasAuthority reports whether dir holds an authority's key.
-func HasAuthority(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, authorityKey))
-	return err == nil
-}
+func HasAuthority(dir string) bool { return disk.Exists(dir, authorityKey) }
 
 // readInvitation returns an invitation's terms and uses. A line that a crash tore counts as a use.
 func readInvitation(path string) (t terms, uses []use, err error) {

@@ -13,10 +13,7 @@ import (
 type Candidate struct{ key ed25519.PrivateKey }
 
 // NewCandidate makes the key.
-func NewCandidate() (*Candidate, error) {
-	_, key, err := ed25519.GenerateKey(nil)
-	return &Candidate{key}, err
-}
+func NewCandidate() *Candidate { return &Candidate{newKey()} }
 
 // Format keeps every verb of package fmt from printing the key.
 func (c *Candidate) Format(f fmt.State, _ rune) { _, _ = f.Write([]byte("candidate")) }

@@ -83,11 +83,7 @@ func (c *Client) download(ctx context.Context, ref Ref, s snapshot, kind Kind) (
 	if c.Offline {
 		return s, unreachable{error: errors.New(offlineSwitch() + " is set")}
 	}
-	revision := ref.Revision
-	if s.commit != "" {
-		revision = s.commit
-	}
-	commit, names, err := c.listing(ctx, ref.Repo, revision)
+	commit, names, err := c.listing(ctx, ref.Repo, cmp.Or(s.commit, ref.Revision))
 	if err != nil {
 		return s, err
 	}

@@ -4,6 +4,7 @@
 package hub
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -35,11 +36,7 @@ func Parse(text string) (Ref, error) {
 	if m == nil {
 		return Ref{}, fmt.Errorf("%q names no model of the hub: write hf:OWNER/NAME, and to pin it hf:OWNER/NAME@COMMIT#sha256=HASH", text)
 	}
-	r := Ref{Repo: m[1], Revision: m[2], SHA256: m[3]}
-	if r.Revision == "" {
-		r.Revision = "main"
-	}
-	return r, nil
+	return Ref{Repo: m[1], Revision: cmp.Or(m[2], "main"), SHA256: m[3]}, nil
 }
 
 func (r Ref) String() string {

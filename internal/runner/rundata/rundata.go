@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/internal/storage/tags"
 )
@@ -147,5 +147,5 @@ func KeptIn(folder string) dataset.Kept {
 	if folder == "" {
 		return dataset.Kept{}
 	}
-	return dataset.Kept{Folder: filepath.Join(folder, "images"), Room: checkpoint.Room}
+	return dataset.Kept{Folder: filepath.Join(folder, "images"), Room: disk.Room}
 }

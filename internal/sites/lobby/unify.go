@@ -2,6 +2,7 @@ package lobby
 
 import (
 	"fmt"
+	"maps"
 	"math/bits"
 	"slices"
 
@@ -97,9 +98,7 @@ func joinSpellings(words []*word) []*word {
 		for _, w := range group[1:] {
 			joined[w] = true
 			group[0].sites |= w.sites
-			for site, own := range w.own {
-				group[0].own[site] = own
-			}
+			maps.Copy(group[0].own, w.own)
 		}
 	}
 	return slices.DeleteFunc(words, func(w *word) bool { return joined[w] })

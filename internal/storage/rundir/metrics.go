@@ -2,6 +2,7 @@ package rundir
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -108,15 +109,11 @@ func (m *Metrics) write() error {
 
 // Close makes the lines durable.
 func (m *Metrics) Close() error {
-	if err := m.write(); err != nil {
-		m.f.Close()
-		return err
+	err := m.write()
+	if err == nil {
+		err = Explain(m.f.Name(), m.f.Sync())
 	}
-	if err := m.f.Sync(); err != nil {
-		m.f.Close()
-		return Explain(m.f.Name(), err)
-	}
-	return m.f.Close()
+	return cmp.Or(err, m.f.Close())
 }
 
 // Log opens the run's log for appending.

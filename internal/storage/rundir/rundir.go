@@ -181,11 +181,7 @@ func (f *Folder) adopt(hash string, resolved []byte) error {
 	if err := f.WriteFile(configFile, resolved); err != nil {
 		return err
 	}
-	content, err := json.Marshal(identity{Format: format, ConfigHash: hash})
-	if err != nil {
-		return err
-	}
-	return f.WriteFile(identityFile, append(content, '\n'))
+	return f.WriteJSON(identityFile, identity{Format: format, ConfigHash: hash})
 }
 
 // begun says whether a run has done more here than open the folder. One that was
@@ -220,10 +216,7 @@ func (f *Folder) Private(parts ...string) string {
 }
 
 // Done tells whether a stage was marked, by this process or an earlier one.
-func (f *Folder) Done(stage string) bool {
-	_, err := os.Stat(f.Path(stagesFolder, stage))
-	return err == nil
-}
+func (f *Folder) Done(stage string) bool { return disk.Exists(f.path, stagesFolder, stage) }
 
 // MarkDone records that a stage is done. What the stage wrote must be durable
 // before. The mark is durable on return.

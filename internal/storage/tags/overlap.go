@@ -1,9 +1,6 @@
 package tags
 
-import (
-	"bytes"
-	"slices"
-)
+import "slices"
 
 // Overlap is the refusal of images that a data domain already has. Its text names none of them.
 type Overlap struct {
@@ -22,7 +19,7 @@ type Finder func(key []byte, known func(Tag) bool) ([]string, error)
 func (s *Store) Overlap(refusal error, known []Tag) error {
 	return &Overlap{refusal, func(find Finder) ([]string, error) {
 		return find(s.key, func(tag Tag) bool {
-			_, found := slices.BinarySearchFunc(known, tag, func(a, b Tag) int { return bytes.Compare(a[:], b[:]) })
+			_, found := slices.BinarySearchFunc(known, tag, compare)
 			return found
 		})
 	}}

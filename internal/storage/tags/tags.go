@@ -231,7 +231,7 @@ func decode(key []byte, version [16]byte, b []byte) ([]Tag, error) {
 	for i := range sorted {
 		sorted[i] = Tag(body[Size*i:])
 	}
-	if !slices.IsSortedFunc(sorted, func(a, b Tag) int { return bytes.Compare(a[:], b[:]) }) {
+	if !slices.IsSortedFunc(sorted, compare) {
 		return nil, errors.New("they are not in order")
 	}
 	return sorted, nil
