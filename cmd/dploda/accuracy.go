@@ -2,14 +2,14 @@ package main
 
 import (
 	"cmp"
+	"context"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/evaluate/exact"
-	"github.com/dploda/dploda/internal/setup/draft"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/watch"
 )
 
 // finishedFlags name a finished run and its images.
@@ -25,24 +25,27 @@ func (f *finishedFlags) register(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.json, "json", false, "print the figures as JSON")
 }
 
-// load reads the run's config, and completes the options by it.
-func (f *finishedFlags) load(cmd *cobra.Command, path string) (*config.RunSpec, error) {
-	spec, err := config.LoadRun(path)
-	if err != nil {
-		return nil, terminal.Usage(err)
+// measuring returns a RunE that reads the run's config, completes the options by it, and prints what measure finds.
+func measuring[T interface{ Text() string }](
+	f *finishedFlags, measure func(context.Context, *config.RunSpec, exact.Options, watch.Observer) (T, error),
+) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		spec, err := config.LoadRun(args[0])
+		if err != nil {
+			return terminal.Usage(err)
+		}
+		f.opts.Out, f.opts.Data = cmp.Or(f.opts.Out, defaultOut(args[0])), f.dataFolder(cmd, f.opts.Data, spec.Data)
+		if spec, f.opts.Base, err = f.tuneForFolder(cmd, spec, f.opts.Out); err != nil {
+			return err
+		}
+		observer, end := newObserver(f.json)
+		found, err := measure(cmd.Context(), spec, f.opts, observer)
+		end()
+		if err != nil {
+			return err
+		}
+		return f.show(cmd, found, found.Text())
 	}
-	f.opts.Out = cmp.Or(f.opts.Out, defaultOut(path))
-	f.opts.Data, f.opts.Base = f.dataFolder(cmd, f.opts.Data, spec.Data), disk.Find(spec.Base, spec.Data.Beside)
-	if err := f.downloadForRun(cmd, &f.opts.Base, &spec.Evaluate); err != nil {
-		return nil, err
-	}
-	if err := f.downloadGuide(cmd, spec); err != nil {
-		return nil, err
-	}
-	if spec, err = draft.TuneForFolder(spec, f.opts.Base, f.opts.Out); err != nil {
-		return nil, terminal.Usage(err)
-	}
-	return spec, nil
 }
 
 func newAccuracy() *cobra.Command {
@@ -55,19 +58,7 @@ that the run held out, else on the training images. If the run kept no classifie
 one on the synthetic images. The figures have no noise and are not covered by ε, so they are for
 the owner of the images alone. They are printed, and never written to share/.`,
 		Args: oneArg("the run's config file, for example run.yaml"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			spec, err := f.load(cmd, args[0])
-			if err != nil {
-				return err
-			}
-			observer, end := newObserver(f.json)
-			accuracy, err := exact.Measure(cmd.Context(), spec, f.opts, observer)
-			end()
-			if err != nil {
-				return err
-			}
-			return f.show(cmd, accuracy, accuracy.Text())
-		},
+		RunE: measuring(&f, exact.Measure),
 	}
 	f.register(cmd)
 	cmd.Flags().StringVar(&f.opts.Classifier, "classifier", "", "a file of 'dploda retrain', in place of the run's own classifier")

@@ -112,12 +112,8 @@ func ringProcess(ctx context.Context) (ring.Process, error) {
 		return ring.Process{}, err
 	}
 	return ring.Process{To: to, From: from, Close: func() error {
-		return errors.Join(to.Close(), drain(from), c.Wait())
+		closed := to.Close()
+		_, drained := io.Copy(io.Discard, from) // so that the process can end
+		return errors.Join(closed, drained, c.Wait())
 	}}, nil
-}
-
-// drain reads what is left, so that the process can end.
-func drain(r io.Reader) error {
-	_, err := io.Copy(io.Discard, r)
-	return err
 }

@@ -22,19 +22,16 @@ func follow(ctx context.Context, c *api.Client, j api.Job, observer watch.Observ
 			break
 		}
 		now, err := c.Job(ctx, j.Job.String())
-		switch {
-		case errors.As(err, new(api.Refused)):
+		if errors.As(err, new(api.Refused)) {
 			return j, err
-		case err != nil && ctx.Err() == nil:
-			if !lost { // once, however long it takes: the job does not need this command
-				observer.Note(err.Error() + "; looking again")
-			}
-			lost = true
-			continue
-		case err != nil:
+		}
+		if err != nil && ctx.Err() == nil && !lost { // once, however long it takes: the job does not need this command
+			observer.Note(err.Error() + "; looking again")
+		}
+		if lost = err != nil; lost {
 			continue
 		}
-		j, lost = now, false
+		j = now
 		if s, err := c.Status(ctx); err == nil && !j.State.Ended() {
 			f.see(j, s)
 		}

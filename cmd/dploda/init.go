@@ -51,9 +51,7 @@ for stopped runs.`,
 				return terminal.Public(err)
 			}
 			site := &siteFlags{clusterFlags: environmentsCluster()}
-			if f.State != "" {
-				f.Known.Kept = rundata.KeptIn(f.State)
-			}
+			f.Known.Kept = rundata.KeptIn(f.State)
 			if len(site.addresses) == 0 {
 				site.state = f.State
 			}

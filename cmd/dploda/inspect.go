@@ -91,7 +91,10 @@ split. A run's config may then stand in the place of DIR.`,
 	cmd.Flags().BoolVar(&list, "list", false, "list each file that a run would read, with its class, unit and split")
 	unitFlags(cmd.Flags(), &units.UnitFolder, &units.UnitTag, &units.UnitPattern, &units.UnitArray, &units.Units, &units.UnitColumn, &units.UnitFallback)
 	layoutFlags(cmd.Flags(), &known)
-	cacheFlag(cmd.Flags(), &known)
+	cmd.Flags().Func("state", "cache decoded images in this private `DIR`; a run with the same state folder reuses them (default: nothing is kept)", func(dir string) error {
+		known.Kept = rundata.KeptIn(dir)
+		return nil
+	})
 	watchRepeats(cmd)
 	return cmd
 }
@@ -159,12 +162,4 @@ func layoutFlags(flags *pflag.FlagSet, y *inspect.Known) {
 	flags.StringVar(&y.Slices.Plane, "slice-plane", "", "cut NIfTI volumes in this plane: axial, coronal or sagittal (data.slices.plane; default axial)")
 	flags.StringSliceVar(&y.SkipDICOM, "skip-dicom", nil, "`TYPES` of DICOM files that are not read: secondary_capture, localizer, screen_save, segmentation, non_image, or none (data.skip_dicom; default: all but the type of the images)")
 	flags.StringArrayVar(&y.Classes, "class", nil, "the name of a class, in the order of the labels; may be repeated (data.class_names; default: all that are found)")
-}
-
-// cacheFlag lets a command that has no other use for a state folder keep decoded images there.
-func cacheFlag(flags *pflag.FlagSet, y *inspect.Known) {
-	flags.Func("state", "cache decoded images in this private `DIR`; a run with the same state folder reuses them (default: nothing is kept)", func(dir string) error {
-		y.Kept = rundata.KeptIn(dir)
-		return nil
-	})
 }

@@ -1,9 +1,13 @@
 package main
 
 import (
+	"context"
+
 	"github.com/spf13/cobra"
 
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/evaluate/exact"
+	"github.com/dploda/dploda/internal/watch"
 )
 
 func newNearest() *cobra.Command {
@@ -18,19 +22,9 @@ beside those to held-out images, and real beside synthetic images by class. The 
 images and is not covered by ε, so it is for their owner alone. It never removes an image from share/:
 the gaps would reveal the real ones.`,
 		Args: oneArg("the run's config file, for example run.yaml"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			spec, err := f.load(cmd, args[0])
-			if err != nil {
-				return err
-			}
-			observer, end := newObserver(f.json)
-			found, err := exact.FindNearest(cmd.Context(), spec, f.opts, samples, observer)
-			end()
-			if err != nil {
-				return err
-			}
-			return f.show(cmd, found, found.Text())
-		},
+		RunE: measuring(&f, func(ctx context.Context, spec *config.RunSpec, o exact.Options, obs watch.Observer) (interface{ Text() string }, error) {
+			return exact.FindNearest(ctx, spec, o, samples, obs)
+		}),
 	}
 	f.register(cmd)
 	cmd.Flags().StringVar(&samples, "samples", "", "a folder of 'dploda sample', in place of the run's own images")

@@ -15,10 +15,9 @@ type output struct{ json bool }
 // expects something of it, but what there is without it is still right.
 func (o output) unused(cmd *cobra.Command, why string, flags ...string) {
 	for _, name := range flags {
-		if !cmd.Flags().Changed(name) {
-			continue
+		if cmd.Flags().Changed(name) {
+			o.note(cmd, fmt.Sprintf("--%s has no effect: %s", name, why))
 		}
-		o.note(cmd, fmt.Sprintf("--%s has no effect: %s", name, why))
 	}
 }
 

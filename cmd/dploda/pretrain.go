@@ -80,9 +80,6 @@ func (o output) loadPretrain(cmd *cobra.Command, path string, state *string) (*c
 // siteBeside is the state folder that private images are looked up in, "" if there is no
 // place for one.
 func siteBeside(flag string) string {
-	dir, err := statedir.Dir(flag)
-	if err != nil {
-		return ""
-	}
+	dir, _ := statedir.Dir(flag)
 	return dir
 }

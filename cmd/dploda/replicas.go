@@ -16,26 +16,24 @@ import (
 )
 
 func newReplicas() *cobra.Command {
-	var list, again, remove clusterFlags
-	show := func(f *clusterFlags) func(*cobra.Command, *api.Client, []string) error {
-		return func(cmd *cobra.Command, c *api.Client, _ []string) error {
-			s, err := c.Status(cmd.Context())
-			if err != nil {
-				return err
-			}
-			return f.show(cmd, s.Replicas, replicasTable(s))
+	var f clusterFlags
+	list := func(cmd *cobra.Command, c *api.Client, _ []string) error {
+		s, err := c.Status(cmd.Context())
+		if err != nil {
+			return err
 		}
+		return f.show(cmd, s.Replicas, replicasTable(s))
 	}
-	cmd := clusterCommand("replicas", "List, remove or readdress coordinator replicas", noArgs, &list, show(&list))
+	cmd := clusterCommand("replicas", "List, remove or readdress coordinator replicas", noArgs, &f, list)
 	cmd.AddCommand(
-		clusterCommand("list", "List the replicas, as 'dploda replicas' alone does", noArgs, &again, show(&again)),
-		completing(clusterCommand("remove ID", "Take a replica out for good, such as one whose disk is lost", oneArg("the id of a replica (see 'dploda replicas list')"), &remove,
+		clusterCommand("list", "List the replicas, as 'dploda replicas' alone does", noArgs, &f, list),
+		completing(clusterCommand("remove ID", "Take a replica out for good, such as one whose disk is lost", oneArg("the id of a replica (see 'dploda replicas list')"), &f,
 			func(cmd *cobra.Command, c *api.Client, args []string) error {
 				if err := c.RemoveReplica(cmd.Context(), args[0]); err != nil {
 					return err
 				}
-				return remove.show(cmd, map[string]string{"removed": args[0]}, fmt.Sprintf("replica %s is removed; with a new --state folder it may join again%s\n", args[0], cluster.InMachineFolder))
-			}), &remove, replicaIDs),
+				return f.show(cmd, map[string]string{"removed": args[0]}, fmt.Sprintf("replica %s is removed; with a new --state folder it may join again%s\n", args[0], cluster.InMachineFolder))
+			}), &f, replicaIDs),
 		newReaddress())
 	return cmd
 }

@@ -164,15 +164,9 @@ folder. Publish nothing else. Run it again to resume where it was stopped.`,
 			if data == "" {
 				f.tellPlace(cmd, "data.folder", spec.Data.Folder, spec.Data.Beside)
 			}
-			base := disk.Find(spec.Base, spec.Data.Beside)
-			if err := f.downloadForRun(cmd, &base, &spec.Evaluate); err != nil {
+			spec, base, err := f.tuneForFolder(cmd, spec, f.out)
+			if err != nil {
 				return err
-			}
-			if err := f.downloadGuide(cmd, spec); err != nil {
-				return err
-			}
-			if spec, err = draft.TuneForFolder(spec, base, f.out); err != nil {
-				return terminal.Usage(err)
 			}
 			return f.run(cmd, spec, runner.RunOptions{Data: data, Base: base})
 		},
@@ -181,6 +175,21 @@ folder. Publish nothing else. Run it again to resume where it was stopped.`,
 	cmd.Flags().Lookup("out").Usage = "the run's folder (default run/NAME for a config file NAME.yaml)"
 	cmd.Flags().StringVar(&data, "data", "", "folder of the images (default for private ones: $DPLODA_DATA_DIR)")
 	return cmd
+}
+
+// tuneForFolder downloads a config's models, and returns the config of the run in out and where its base lies.
+func (o output) tuneForFolder(cmd *cobra.Command, spec *config.RunSpec, out string) (_ *config.RunSpec, base string, err error) {
+	base = disk.Find(spec.Base, spec.Data.Beside)
+	if err := o.downloadForRun(cmd, &base, &spec.Evaluate); err != nil {
+		return nil, "", err
+	}
+	if err := o.downloadGuide(cmd, spec); err != nil {
+		return nil, "", err
+	}
+	if spec, err = draft.TuneForFolder(spec, base, out); err != nil {
+		return nil, "", terminal.Usage(err)
+	}
+	return spec, base, nil
 }
 
 // tellPlace says which one is taken where what a config names is here, and another beside the config.

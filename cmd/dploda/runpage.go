@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,11 +32,7 @@ var pageAddress = regexp.MustCompile(`^http://\S+/\?token=\S+\n$`)
 
 // registerPage is the flag of commands that serve a page.
 func registerPage(cmd *cobra.Command, to *string) {
-	address := os.Getenv("DPLODA_PAGE")
-	if address == "" {
-		address = anyPage
-	}
-	cmd.Flags().StringVar(to, "page", address, "127.0.0.1:PORT of the run's page, port 0 for any free one, or off (default $DPLODA_PAGE)")
+	cmd.Flags().StringVar(to, "page", cmp.Or(os.Getenv("DPLODA_PAGE"), anyPage), "127.0.0.1:PORT of the run's page, port 0 for any free one, or off (default $DPLODA_PAGE)")
 }
 
 // checkPage refuses what is no address for a page.

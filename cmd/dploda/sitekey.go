@@ -30,12 +30,6 @@ type localKey struct {
 	secret [32]byte
 }
 
-func newLocalKey(state string) *localKey {
-	k := &localKey{state: state}
-	rand.Read(k.secret[:])
-	return k
-}
-
 func (k *localKey) Public(context.Context, [16]byte) (sites.PublicKey, error) {
 	return sites.PublicKeyOf(k.secret), nil
 }
@@ -60,7 +54,9 @@ func (p *proposing) chooseKey(cmd *cobra.Command) (err error) {
 		return err
 	})
 	if !onCluster {
-		p.key = newLocalKey(p.state)
+		key := &localKey{state: p.state}
+		rand.Read(key.secret[:])
+		p.key = key
 		return nil
 	}
 	p.key = &clusterKey{state: p.state, ask: func(do func(*api.Client) error) error {

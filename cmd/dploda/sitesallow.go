@@ -24,12 +24,7 @@ be far larger than the ledger says.
 allow needs a coordinator's identity: run it on a coordinator's machine, with that machine's --dir,
 or with --cluster and the coordinator's --identity. Without CODE it shows the agreement. Hear the
 code from each other site yourself, and not from the person who submits the run.`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return oneArg("the config that 'dploda sites host' or 'join' wrote")(cmd, args)
-			}
-			return nil // a code may come in several words
-		},
+		Args: configAndCode,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.allow(cmd, args[0], strings.Join(args[1:], ""))
 		},

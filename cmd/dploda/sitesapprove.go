@@ -41,12 +41,7 @@ writes it into the config as sites.approved, without which no run begins.
 The site's budget is its own. If its data domain is not registered, approve registers it with
 --epsilon and --delta, and refuses a run that needs more. Without these it approves at most what init
 would spend unasked, ε 8 at δ 1e-5, and registers no more than the run needs.`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return oneArg("the config that 'dploda sites host' or 'join' wrote")(cmd, args)
-			}
-			return nil // a code may come in several words
-		},
+		Args: configAndCode,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			spec, err := loadJoint(args[0])
 			if err != nil {
@@ -74,6 +69,11 @@ would spend unasked, ε 8 at δ 1e-5, and registers no more than the run needs.`
 	cmd.Flags().Float64Var(&f.delta, "delta", 0, "δ of that budget "+
 		"(default: the run's, if that is at most 1e-5 or this site's own choice)")
 	return cmd
+}
+
+// configAndCode takes a config, and a code that may come in several words.
+func configAndCode(cmd *cobra.Command, args []string) error {
+	return oneArg("the config that 'dploda sites host' or 'join' wrote")(cmd, args[:min(len(args), 1)])
 }
 
 func loadJoint(path string) (*config.RunSpec, error) {
@@ -139,18 +139,16 @@ func (f *approveFlags) approve(cmd *cobra.Command, path string, spec *config.Run
 	if err != nil {
 		return fmt.Errorf("%w. Nothing is approved", err)
 	}
-	if err := writeApproval(path, a.Code); err != nil {
+	if err := setInSites(path, "the approval", "approved", a.Code, func(s *config.Sites) bool { return s.Approved == a.Code }); err != nil {
 		return err
 	}
 	a.Approved = true
-	next := "run " + terminal.Quote(path) + stateFlag(cmd)
 	if len(f.addresses) > 0 && f.state == "" {
-		next = "submit " + terminal.Quote(path) + " --wait"
 		done += aboutClustersLogin(spec.Sites)
 		done += "The cluster takes the run once an administrator has heard the code, too, and has allowed it on a " +
 			"coordinator's machine: 'dploda sites allow CONFIG CODE'.\n"
 	}
-	return f.show(cmd, a, fmt.Sprintf("%s%s\nEach site now starts it. Nothing is spent until all have:\n\n  dploda %s\n", a.Text(), done, next))
+	return f.show(cmd, a, fmt.Sprintf("%s%s\nEach site now starts it. Nothing is spent until all have:\n\n  dploda %s\n", a.Text(), done, f.startCommand(cmd, path)))
 }
 
 // aboutClustersLogin says where the coordinators find the relay's login, which a job must not carry into the raft log.
@@ -199,20 +197,19 @@ func (f *approveFlags) ensureDomain(cmd *cobra.Command, spec *config.RunSpec) (s
 	return done, err
 }
 
-var (
-	approvalLine = regexp.MustCompile(`(?m)^[ \t]+approved:.*\n?`)
-	selfLine     = regexp.MustCompile(`(?m)^([ \t]+)self:`)
-)
+var selfLine = regexp.MustCompile(`(?m)^([ \t]+)self:`)
 
-// writeApproval changes one line, and keeps the owner's comments.
-func writeApproval(path, code string) error {
+// setInSites changes the line of one key in a config's section sites, and keeps the owner's comments. took reports
+// whether the section has the value then.
+func setInSites(path, what, key, value string, took func(*config.Sites) bool) error {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return err
 	}
-	text = selfLine.ReplaceAll(approvalLine.ReplaceAll(text, nil), []byte("${1}approved: "+code+"\n${0}"))
-	if spec, err := config.ParseRun(path, text, nil); err != nil || spec.Sites.Approved != code {
-		return fmt.Errorf("%s has a form in which the approval cannot be written: set sites.approved to %s yourself", path, code)
+	text = regexp.MustCompile(`(?m)^[ \t]+`+key+`:.*\n?`).ReplaceAll(text, nil)
+	text = selfLine.ReplaceAll(text, []byte("${1}"+key+": "+value+"\n${0}"))
+	if spec, err := config.ParseRun(path, text, nil); err != nil || !took(spec.Sites) {
+		return fmt.Errorf("%s has a form in which %s cannot be written: set sites.%s to %s yourself", path, what, key, value)
 	}
 	return replaceConfig(path, text)
 }

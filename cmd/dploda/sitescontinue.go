@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -38,7 +36,9 @@ holds as it was agreed. The step that was under way is done again, at the cost o
 				return terminal.Usage(err)
 			}
 			if !slices.Equal(roster.Without, spec.Sites.Without) {
-				if err := writeWithout(args[0], roster.Without); err != nil {
+				list, _ := json.Marshal(roster.Without) // a name such as 1.0 stays text
+				took := func(s *config.Sites) bool { return slices.Equal(s.Without, roster.Without) }
+				if err := setInSites(args[0], "the roster", "without", string(list), took); err != nil {
 					return err
 				}
 			}
@@ -113,23 +113,4 @@ func fractionOf(parts int) string {
 		return "the whole"
 	}
 	return fmt.Sprintf("1/%d", parts)
-}
-
-var withoutLine = regexp.MustCompile(`(?m)^[ \t]+without:.*\n?`)
-
-// writeWithout changes one line, and keeps the owner's comments.
-func writeWithout(path string, names []string) error {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return err
-	}
-	list, err := json.Marshal(names) // a name such as 1.0 stays text
-	if err != nil {
-		return err
-	}
-	text = selfLine.ReplaceAll(withoutLine.ReplaceAll(text, nil), []byte("${1}without: "+string(list)+"\n${0}"))
-	if spec, err := config.ParseRun(path, text, nil); err != nil || !slices.Equal(spec.Sites.Without, names) {
-		return fmt.Errorf("%s has a form in which the roster cannot be written: set sites.without to %s yourself", path, list)
-	}
-	return replaceConfig(path, text)
 }

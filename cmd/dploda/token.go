@@ -65,7 +65,11 @@ files alone: it draws synthetic images and computes 'dploda retrain'. Nobody che
 			if count == 1 && term.IsTerminal(int(os.Stderr.Fd())) { // and no log, which must not have it
 				shown = t.Reveal()
 			}
-			fmt.Fprintf(cmd.ErrOrStderr(), "good for one %s%s, for %s; on its machine:\n  dploda worker --join %s%s --token %s\n", who, forName(name), valid, strings.Join(f.everywhere(cmd.Context(), c), ","), asWorker(name), shown)
+			flags := " --identity worker" // a new folder, for what the worker gets for its token
+			if name != "" {
+				who, flags = who+" called "+name, fmt.Sprintf(" --identity %s --name %[1]s", name)
+			}
+			fmt.Fprintf(cmd.ErrOrStderr(), "good for one %s, for %s; on its machine:\n  dploda worker --join %s%s --token %s\n", who, valid, strings.Join(f.everywhere(cmd.Context(), c), ","), flags, shown)
 			return nil
 		},
 	}
@@ -75,20 +79,4 @@ files alone: it draws synthetic images and computes 'dploda retrain'. Nobody che
 	cmd.Flags().BoolVar(&samplingOnly, "sampling-only", false, "admit a worker that gets released files and nothing else")
 	cmd.Flags().IntVar(&count, "count", 1, "how many tokens to print, one for each worker")
 	return cmd
-}
-
-// asWorker is the flags with which a worker keeps what it gets for its token; the folder
-// must be a new one.
-func asWorker(name string) string {
-	if name == "" {
-		return " --identity worker"
-	}
-	return fmt.Sprintf(" --identity %s --name %[1]s", name)
-}
-
-func forName(name string) string {
-	if name == "" {
-		return ""
-	}
-	return " called " + name
 }

@@ -25,31 +25,8 @@ type resultFlags struct {
 func newWait() *cobra.Command {
 	var f resultFlags
 	var timeout time.Duration
-	cmd := &cobra.Command{
-		Use:   "wait JOB",
-		Short: "Wait until a job of the cluster has ended",
-		Long: `wait shows a job's progress until it has ended, and ends with 0 only if the job is
-complete. It says what holds the job up. With --out it fetches then what may be shared of it, as 'dploda submit --wait'
-does. Ending it stops nothing.`,
-		Args: oneArg(jobArg),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if timeout < 0 {
-				return terminal.Usage(fmt.Errorf("--timeout is %v; give how long to wait, such as 2h, or 0 for as long as it takes", timeout))
-			}
-			if f.out != "" {
-				if err := api.CheckDownload(f.out); err != nil {
-					return terminal.Usage(err)
-				}
-			}
-			c, _, end, err := f.connect(cmd)
-			if err != nil {
-				return err
-			}
-			defer end()
-			j, err := c.Job(cmd.Context(), args[0])
-			if err != nil {
-				return err
-			}
+	cmd := jobCommand("wait JOB", "Wait until a job of the cluster has ended", &f.clusterFlags,
+		func(cmd *cobra.Command, c *api.Client, j api.Job) error {
 			if !j.State.Ended() {
 				f.note(cmd, jobName(j)+" "+stateText(j))
 			}
@@ -60,12 +37,24 @@ does. Ending it stops nothing.`,
 				defer cancel()
 			}
 			return f.await(ctx, cmd, c, j)
-		},
+		}, jobs.Queued, jobs.Running, jobs.Stopping)
+	cmd.Long = `wait shows a job's progress until it has ended, and ends with 0 only if the job is
+complete. It says what holds the job up. With --out it fetches then what may be shared of it, as 'dploda submit --wait'
+does. Ending it stops nothing.`
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		if timeout < 0 {
+			return terminal.Usage(fmt.Errorf("--timeout is %v; give how long to wait, such as 2h, or 0 for as long as it takes", timeout))
+		}
+		if f.out != "" {
+			if err := api.CheckDownload(f.out); err != nil {
+				return terminal.Usage(err)
+			}
+		}
+		return nil
 	}
-	f.register(cmd)
 	cmd.Flags().StringVar(&f.out, "out", "", "where to write the job's share/ then (default: nowhere)")
 	cmd.Flags().DurationVar(&timeout, "timeout", 0, "how long to wait at most, such as 2h (default: as long as it takes)")
-	return completing(cmd, &f.clusterFlags, jobsIn(jobs.Queued, jobs.Running, jobs.Stopping))
+	return cmd
 }
 
 // await shows the job's progress until it ends, whoever leads meanwhile, and brings its results
