@@ -319,8 +319,7 @@ func (l *labelNames) add(name string) error {
 
 // sorted are the labels as numbers of the names in their order.
 func (l *labelNames) sorted() ([]uint16, []string) {
-	names := slices.Clone(l.names)
-	slices.Sort(names)
+	names := slices.Sorted(slices.Values(l.names))
 	number := make([]uint16, len(names))
 	for i, name := range names {
 		number[l.place[name]] = uint16(i)

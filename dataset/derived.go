@@ -3,16 +3,15 @@ package dataset
 import (
 	"bufio"
 	"crypto/sha256"
-	"encoding/binary"
 	"fmt"
 	"hash"
 	"io"
-	"math"
 	"os"
 	"slices"
 	"time"
 
 	"github.com/dploda/dploda/internal/data/cache"
+	"github.com/dploda/dploda/internal/format/floatbits"
 )
 
 // Derivation makes a vector of an image, such as its latent: a function of its pixels alone.
@@ -119,9 +118,7 @@ func (d *derived) load(images Dataset) (current bool) {
 			continue
 		}
 		vector := make([]float32, d.size)
-		for k := range vector {
-			vector[k] = math.Float32frombits(binary.LittleEndian.Uint32(entry[sha256.Size+4*k:]))
-		}
+		_ = floatbits.Read(vector, entry[sha256.Size:end]) // it has that length
 		for _, i := range ids {
 			d.vectors[i] = vector
 		}
@@ -143,10 +140,7 @@ func (d *derived) write(f *os.File) error {
 		if vector == nil {
 			continue
 		}
-		entry = append(entry[:0], d.pixels[i][:]...)
-		for _, v := range vector {
-			entry = binary.LittleEndian.AppendUint32(entry, math.Float32bits(v))
-		}
+		entry = floatbits.Append(append(entry[:0], d.pixels[i][:]...), vector)
 		w.Write(entry)
 		w.Write(d.checksum(h, entry))
 	}

@@ -1,6 +1,10 @@
 package dataset
 
-import "github.com/dploda/dploda/internal/data/codec"
+import (
+	"slices"
+
+	"github.com/dploda/dploda/internal/data/codec"
+)
 
 // Kept is the size of the central part of an image that Resize scales: all of it, unless Fill is set.
 func (t Transform) Kept(height, width int) (h, w int) {
@@ -63,10 +67,7 @@ func (t Transform) previewFill(p codec.Image, h, w int) ([]uint8, error) {
 		whole.Pix[i] = 64 + v/4 // grey, so that it shows on dark and on light images
 	}
 	paste(whole.Pix, ih, iw, kept.Pix, kh, kw, p.C, (ih-kh)/2, (iw-kw)/2)
-	preview := make([]uint8, p.C*h*w)
-	for i := range preview {
-		preview[i] = 255
-	}
+	preview := slices.Repeat([]uint8{255}, p.C*h*w)
 	paste(preview, h, w, whole.Pix, ih, iw, p.C, (h-ih)/2, (w-iw)/2)
 	return preview, nil
 }

@@ -84,9 +84,7 @@ func (p arrayFolder) readIdxFiles(images, labels []string) (*labelled, error) {
 // compact renumbers labels in place so that those which occur are 0, 1, and so
 // on in ascending order, and returns the old numbers as names.
 func compact(labels []uint16) (names []string) {
-	values := slices.Clone(labels)
-	slices.Sort(values)
-	values = slices.Compact(values)
+	values := slices.Compact(slices.Sorted(slices.Values(labels)))
 	number := make(map[uint16]uint16, len(values))
 	for i, v := range values {
 		number[v] = uint16(i)

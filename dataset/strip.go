@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"regexp"
 	"strings"
 
 	"github.com/dploda/dploda/internal/data/codec"
@@ -21,7 +22,7 @@ func (p arrayFolder) stripFiles(split Split) (images, labels []string, err error
 	last := ""
 	for _, m := range matches { // in order: the plain file before the packed one
 		name, rest, _ := strings.Cut(m, stripLabels)
-		if m == last+stripLabels+".gz" || rest != "" && rest != ".gz" || underPrefix(name, "test", "val", "t10k") != (split == Test) {
+		if m == last+stripLabels+".gz" || rest != "" && rest != ".gz" || heldOutStrip.MatchString(strings.ToLower(name)) != (split == Test) {
 			continue
 		}
 		if !p.exists(name + ".png") {
@@ -36,15 +37,7 @@ func (p arrayFolder) stripFiles(split Split) (images, labels []string, err error
 	return images, labels, nil
 }
 
-// underPrefix says whether a file's name begins with a split's.
-func underPrefix(name string, prefixes ...string) bool {
-	for _, p := range prefixes {
-		if rest, ok := strings.CutPrefix(strings.ToLower(name), p); ok && (rest == "" || strings.ContainsAny(rest[:1], "-_.0123456789")) {
-			return true
-		}
-	}
-	return false
-}
+var heldOutStrip = regexp.MustCompile(`^(test|val|t10k)([-_.0-9]|$)`)
 
 // readStrips reads tall pictures of n images of height H one below another,
 // W wide and n·H tall, with n labels each.

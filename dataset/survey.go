@@ -160,13 +160,7 @@ func (s *surveyor) done() *Found {
 		s.found.Sizes = append(s.found.Sizes, Size{size[0], size[1], n})
 	}
 	slices.SortFunc(s.found.Sizes, func(a, b Size) int {
-		if a.Images != b.Images {
-			return b.Images - a.Images
-		}
-		if a.Height != b.Height {
-			return a.Height - b.Height
-		}
-		return a.Width - b.Width
+		return cmp.Or(b.Images-a.Images, a.Height-b.Height, a.Width-b.Width)
 	})
 	return s.found
 }

@@ -31,11 +31,7 @@ type namedUnit struct {
 const noUnit = ^uint32(0)
 
 func newCollector(n int) *collector {
-	c := &collector{labels: make([]uint32, n), known: map[string]uint32{}}
-	for i := range n {
-		c.labels[i] = noUnit
-	}
-	return c
+	return &collector{labels: slices.Repeat([]uint32{noUnit}, n), known: map[string]uint32{}}
 }
 
 // add gives an image the unit of a name. It returns false if the image has another one.

@@ -1,6 +1,8 @@
 package dataset
 
 import (
+	"slices"
+
 	"github.com/dploda/dploda/internal/data/problem"
 )
 
@@ -80,10 +82,7 @@ func (u *Units) ofImages() []int {
 // len(labels)-1.
 func Grouped(labels []uint32) *Units {
 	const unseen = ^uint32(0)
-	number := make([]uint32, len(labels)) // of the unit with a label
-	for i := range number {
-		number[i] = unseen
-	}
+	number := slices.Repeat([]uint32{unseen}, len(labels)) // of the unit with a label
 	var sizes []uint32
 	for _, l := range labels {
 		if number[l] == unseen {

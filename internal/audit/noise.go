@@ -7,6 +7,8 @@ import (
 	"math"
 	"os/exec"
 
+	"gonum.org/v1/gonum/floats"
+
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/worker"
@@ -148,10 +150,10 @@ func (t noiseTest) judge(m plan.Mechanism, all []residues) []Row {
 		})
 	}
 	limit := normalBound(alarm)
-	var worst float64
+	worst, most := 0.0, 0
 	for i := range steps {
 		for j := range i {
-			worst = max(worst, correlation(steps[i], steps[j]))
+			worst, most = max(worst, correlation(steps[i], steps[j])), max(most, equal(steps[i], steps[j]))
 		}
 	}
 	rows = append(rows, Row{
@@ -168,12 +170,7 @@ func (t noiseTest) judge(m plan.Mechanism, all []residues) []Row {
 		Part: "A", Name: "correlation of coordinates within releases, in standard deviations",
 		Found: fmt.Sprintf("at most %.2f", worst), Accept: fmt.Sprintf("at most %.2f", limit), Pass: worst <= limit,
 	})
-	most, bound := 0, equalBound(t.dim, float64(m.SigmaInt), alarm)
-	for i := range steps {
-		for j := range i {
-			most = max(most, equal(steps[i], steps[j]))
-		}
-	}
+	bound := equalBound(t.dim, float64(m.SigmaInt), alarm)
 	return append(rows, Row{
 		Part: "A", Name: fmt.Sprintf("equal values in a pair of releases, of %d", t.dim),
 		Found: fmt.Sprintf("at most %d", most), Accept: fmt.Sprintf("at most %d", bound), Pass: most <= bound,
@@ -204,24 +201,16 @@ func split(x []float64, lag int) (a, b []float64) {
 	return a, b
 }
 
-func meanSquare(x []float64) float64 { return dot(x, x) / float64(len(x)) }
+func meanSquare(x []float64) float64 { return floats.Dot(x, x) / float64(len(x)) }
 
 // correlation is |⟨a, b⟩|/‖b‖, half-normal with standard deviation 1 for a ~
 // N(0, I) independent of b, whatever b is.
 func correlation(a, b []float64) float64 {
-	norm := math.Sqrt(dot(b, b))
+	norm := floats.Norm(b, 2)
 	if norm == 0 {
 		return math.Inf(1)
 	}
-	return math.Abs(dot(a, b)) / norm
-}
-
-func dot(a, b []float64) float64 {
-	sum := 0.0
-	for i, x := range a {
-		sum += x * b[i]
-	}
-	return sum
+	return math.Abs(floats.Dot(a, b)) / norm
 }
 
 func equal(a, b []float64) int {

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"golang.org/x/sync/errgroup"
+	"gonum.org/v1/gonum/floats"
 	"gonum.org/v1/gonum/mat"
 
 	"github.com/dploda/dploda/coordinator"
@@ -128,10 +129,7 @@ func (o oneRun) attack(ctx context.Context, training Training, multiplier float6
 	if err != nil {
 		return 0, err
 	}
-	present, err := flipCoins(o.images)
-	if err != nil {
-		return 0, err
-	}
+	present := flipCoins(o.images)
 	learner, err := training.NewLearner(m)
 	if err != nil {
 		return 0, err
@@ -260,9 +258,7 @@ func (a attacker) score(ctx context.Context, step uint64, key [32]byte, r releas
 		y[j] = float64(x) / unit
 	}
 	for i := range n {
-		for j, x := range v.RawRowView(i) {
-			y[j] -= p * x
-		}
+		floats.AddScaled(y, -p, v.RawRowView(i))
 	}
 	var gram mat.SymDense
 	gram.SymOuterK(1, v)

@@ -18,10 +18,7 @@ func (w wholeRunTest) run(ctx context.Context) ([]Row, error) {
 	o := oneRun{name: w.name, images: 400, guesses: 240, delta: 1e-6, alarm: oneRunAlarm}
 	var right []int
 	for _, noise := range []bool{true, false} {
-		present, err := flipCoins(o.images)
-		if err != nil {
-			return nil, err
-		}
+		present := flipCoins(o.images)
 		scores, err := w.attack(ctx, present, wholeRunEpsilon, o.delta, noise)
 		if err != nil {
 			return nil, err

@@ -61,10 +61,7 @@ func (t worldsTest) run(ctx context.Context) ([]Row, error) {
 	}
 	counts := make([]worlds, t.views())
 	for range t.phases {
-		present, err := flipCoins(t.dim)
-		if err != nil {
-			return nil, err
-		}
+		present := flipCoins(t.dim)
 		views, err := t.observe(ctx, m, present)
 		if err != nil {
 			return nil, err
@@ -174,16 +171,14 @@ func subsampledRatio(q, e float64) float64 {
 }
 
 // flipCoins returns n fair coins.
-func flipCoins(n int) ([]bool, error) {
+func flipCoins(n int) []bool {
 	bits := make([]byte, (n+7)/8)
-	if _, err := rand.Read(bits); err != nil {
-		return nil, err
-	}
+	rand.Read(bits)
 	coins := make([]bool, n)
 	for i := range coins {
 		coins[i] = bits[i/8]>>(i%8)&1 == 1
 	}
-	return coins, nil
+	return coins
 }
 
 // canaries is the task of the two-world test. An absent example contributes

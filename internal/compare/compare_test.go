@@ -15,8 +15,8 @@ import (
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/section"
-	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/model/pretrained"
@@ -169,7 +169,7 @@ func TestTheDefaultHasItsOwnGeneratorAndTheSameClassifier(t *testing.T) {
 	if r.Guide == nil || r.Mixture == nil || r.Mixture.Format != config.Format || r.Finetune.Steps == 7 || r.Adapter.Rank == 9 || r.Sample.Images != 70 || r.Evaluate.Epochs != 3 {
 		t.Errorf("the cell's config is\n%s", r.Resolved())
 	}
-	if _, err := forecast.NewQuote(r, spec.Base); err != nil {
+	if _, err := runplan.ResolveAt(r, spec.Base); err != nil {
 		t.Error(err)
 	}
 }

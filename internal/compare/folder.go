@@ -19,6 +19,7 @@ import (
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/privacy"
+	"github.com/dploda/dploda/pipeline/results"
 )
 
 // What a comparison's folder holds. Like a run's, only its owner may list it.
@@ -115,7 +116,7 @@ func (g *Grid) writeShare(files map[string][]byte) error {
 	entries, err := os.ReadDir(folder)
 	for _, e := range entries {
 		name := e.Name()
-		if files[name] == nil && (plotFile.MatchString(name) || name == statementFile || name == statementTextFile) {
+		if files[name] == nil && (plotFile.MatchString(name) || name == results.StatementFile || name == results.StatementTextFile) {
 			err = errors.Join(err, os.Remove(filepath.Join(folder, name)))
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,6 +19,7 @@ import (
 
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/stored"
@@ -115,33 +115,32 @@ func (q *quoter) point(ctx context.Context, s Setting) (*point, error) {
 
 // quote fills in one of a point's runs or else its problem, which follows from the config alone.
 func (q *quoter) quote(ctx context.Context, p *point, to *quoted, scored bool) (err error) {
-	var quote *forecast.Quote
+	var r *runplan.Plan
 	if to.spec, err = byRule(q.spec, q.base, p.Setting, scored); err == nil {
-		quote, err = forecast.NewQuote(to.spec, q.source)
+		r, err = runplan.ResolveAt(to.spec, q.source)
 	}
 	if err != nil {
 		// Results are handed on, and name no folder.
 		p.problem = strings.NewReplacer(q.source, filepath.Base(q.source), q.spec.Base, filepath.Base(q.spec.Base)).Replace(err.Error())
 		return nil
 	}
-	to.phases, to.base, to.trained = quote.Phases, quote.Base, quote.Trained
+	to.phases, to.base, to.trained = r.Mechanisms, runplan.BaseDigest(r.Base), r.Dim()
 	if q.measure == 0 {
 		return nil
 	}
 	if q.rates[p.Method] == nil {
-		if q.rates[p.Method], err = quote.Measure(ctx, q.measure); err != nil {
+		if q.rates[p.Method], err = forecast.Measure(ctx, r, q.measure); err != nil {
 			return fmt.Errorf("measure %s on this machine: %w", p.Method, err)
 		}
 	}
-	to.hours = quote.Hours(q.rates[p.Method])
+	to.hours = forecast.Local(r, q.rates[p.Method]).Total
 	return nil
 }
 
 func (g *Grid) cell(p *point, of *quoted, seed int, factor float64) *Cell {
 	spec := varied(*of.spec, p.Setting, seed, factor)
 	if earlier := stored.EarlierCell(spec); earlier != nil { // a stored cell must not spend its ε again
-		c := g.cellOf(earlier, of)
-		if _, err := os.Stat(c.Folder); err == nil {
+		if c := g.cellOf(earlier, of); disk.Exists(c.Folder) {
 			return c
 		}
 	}

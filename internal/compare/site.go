@@ -64,7 +64,7 @@ func (m Machine) Fingerprint(key []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	units, err := inputs.AdmittedUnits(m.Data, m.Options.Data, train) // each new cell checks for conflicts
+	units, err := inputs.Reader{Begun: true}.Units(m.Data, m.Options.Data, train) // each new cell checks for conflicts
 	if err != nil {
 		return nil, err
 	}

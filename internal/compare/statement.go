@@ -12,12 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/process/buildinfo"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/pipeline/privacy"
-)
-
-// The statement's files, in the share/ of a comparison as in that of a cell.
-const (
-	statementFile     = "privacy.json"
-	statementTextFile = "PRIVACY.md"
+	"github.com/dploda/dploda/pipeline/results"
 )
 
 // charged is a cell that is done, with what its own statement says.
@@ -41,7 +36,7 @@ func (g *Grid) done() (all []charged, err error) {
 			if report == nil || slices.ContainsFunc(all, func(o charged) bool { return o.Folder == c.Folder }) {
 				continue
 			}
-			one, path := charged{Cell: c}, filepath.Join(c.Folder, shareFolder, statementFile)
+			one, path := charged{Cell: c}, filepath.Join(c.Folder, shareFolder, results.StatementFile)
 			content, err := disk.ReadAtMost(path, maxReport)
 			if err == nil {
 				err = json.Unmarshal(content, &one.Statement)
@@ -103,9 +98,9 @@ func (g *Grid) statement(ctx context.Context, site Site) (*privacy.Comparison, [
 // addStatement adds the files of a statement that covers the others.
 func addStatement(files map[string][]byte, s *privacy.Comparison) (err error) {
 	s.Cover(files[ResultsFile])
-	if files[statementFile], err = s.JSON(); err != nil {
+	if files[results.StatementFile], err = s.JSON(); err != nil {
 		return err
 	}
-	files[statementTextFile], err = s.Markdown()
+	files[results.StatementTextFile], err = s.Markdown()
 	return err
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/pipeline/privacy"
+	"github.com/dploda/dploda/pipeline/results"
 )
 
 // charge takes a cell's run through the bench's ledger, and writes its statement.
@@ -46,7 +47,7 @@ func (b *bench) charge(c *Cell) error {
 	}
 	b.events = m.Events()
 	content, _ := json.Marshal(privacy.Statement{RunID: id.String(), EarlierAdapters: b.earlier})
-	return errors.Join(err, os.WriteFile(filepath.Join(c.Folder, shareFolder, statementFile), content, 0o644))
+	return errors.Join(err, os.WriteFile(filepath.Join(c.Folder, shareFolder, results.StatementFile), content, 0o644))
 }
 
 func registered(t *testing.T, epsilon float64) [][]byte {
@@ -73,18 +74,18 @@ func TestTheStatementSaysWhatTheLedgerHolds(t *testing.T) {
 	b := &bench{accuracy: bySeed, events: registered(t, 5), earlier: []string{"run 17 at ε 3"}}
 	_, err := b.run(t, g)
 	must(t, err)
-	path := filepath.Join(g.out, shareFolder, statementFile)
+	path := filepath.Join(g.out, shareFolder, results.StatementFile)
 	if v, err := privacy.VerifyComparison(path, ""); err != nil || !privacy.IsComparison(path) || strings.Count(v.Text(), "3 charges within ε 1 ") != 2 {
 		t.Fatalf("%v\n%+v", err, v)
 	}
-	for _, name := range []string{PageFile, markdownFile, latexFile, statementTextFile} {
+	for _, name := range []string{PageFile, markdownFile, latexFile, results.StatementTextFile} {
 		if !strings.Contains(shared(t, g, name), "adds to") {
 			t.Errorf("%s does not tell of the base's adapters", name)
 		}
 	}
 	for _, edit := range [][3]string{
-		{statementFile, `"epsilon": 5`, `"epsilon": 0.5`}, {statementFile, `"charges": 3,` + "\n      " + `"epsilon_budget": 1`, `"charges": 3, "epsilon_budget": 0.1`},
-		{statementFile, "\"epsilon_budget\": 1,\n      \"epsilon_spent\": 0.", `"epsilon_budget": 1, "epsilon_spent": 0.0`}, {statementFile, `"run_id": "`, `"run_id": "00`},
+		{results.StatementFile, `"epsilon": 5`, `"epsilon": 0.5`}, {results.StatementFile, `"charges": 3,` + "\n      " + `"epsilon_budget": 1`, `"charges": 3, "epsilon_budget": 0.1`},
+		{results.StatementFile, "\"epsilon_budget\": 1,\n      \"epsilon_spent\": 0.", `"epsilon_budget": 1, "epsilon_spent": 0.0`}, {results.StatementFile, `"run_id": "`, `"run_id": "00`},
 		{ResultsFile, `"domain_epsilon": 5`, `"domain_epsilon": 0.5`},
 	} {
 		file, was := filepath.Join(g.out, shareFolder, edit[0]), shared(t, g, edit[0])
@@ -112,7 +113,7 @@ func TestTheStatementSaysWhatTheLedgerHolds(t *testing.T) {
 	b.events = m.Events()
 	_, err = b.run(t, g)
 	must(t, err)
-	for _, name := range []string{PageFile, markdownFile, latexFile, statementTextFile, ResultsFile} {
+	for _, name := range []string{PageFile, markdownFile, latexFile, results.StatementTextFile, ResultsFile} {
 		if text := shared(t, g, name); !strings.Contains(text, "overdrawn") || strings.Contains(text, "covers all runs") || strings.Contains(text, "all together are within") {
 			t.Errorf("%s does not say that the domain is overdrawn", name)
 		}

@@ -69,7 +69,7 @@ func TestManifestAloneIsRead(t *testing.T) {
 		w.write(t, dir)
 		var r reading
 		if r.images, r.err = Train(w.data, dir); r.err == nil {
-			r.units, r.err = AdmittedUnits(w.data, dir, r.images)
+			r.units, r.err = Reader{Begun: true}.Units(w.data, dir, r.images)
 		}
 		if r.err != nil {
 			t.Fatalf("%s: %s", want, ForOwner(r.err))

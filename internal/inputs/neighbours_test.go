@@ -345,7 +345,7 @@ func TestConflictsRefuseNewRuns(t *testing.T) {
 		w.write(t, dir)
 		train, err := Train(w.data, dir)
 		if err == nil {
-			_, err = AdmittedUnits(w.data, dir, train)
+			_, err = Reader{Begun: true}.Units(w.data, dir, train)
 		}
 		if err != nil {
 			t.Fatalf("%s: a run that has begun cannot go on: %s", c.files, ForOwner(err))

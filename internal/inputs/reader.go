@@ -13,15 +13,9 @@ type Reader struct {
 	Begun bool
 }
 
-// Units are AdmittedUnits if the run has begun.
-func (r Reader) Units(d config.Data, folder string, images dataset.Dataset) (*dataset.Units, error) {
-	if joint, ok := images.(*renumbered); ok { // units follow from the files
-		images = joint.Dataset
-	}
-	if r.Begun {
-		return AdmittedUnits(d, folder, images)
-	}
-	return Units(d, folder, images)
+// Units is Reader.Units of a run that has not begun.
+func Units(d config.Data, folder string, images dataset.Dataset) (*dataset.Units, error) {
+	return Reader{}.Units(d, folder, images)
 }
 
 // Train is Reader.Train of one that keeps nothing.

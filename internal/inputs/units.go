@@ -11,30 +11,24 @@ import (
 )
 
 // Units are those of training or held-out images, as the config groups them; else each image is a
-// unit. folder is Train's. Private images are refused if one file affects how another is read.
-func Units(d config.Data, folder string, train dataset.Dataset) (*dataset.Units, error) {
+// unit. folder is Train's. Private images are refused if one file affects how another is read,
+// unless the run has begun: it was admitted, and its fingerprint fixes its images.
+func (r Reader) Units(d config.Data, folder string, train dataset.Dataset) (*dataset.Units, error) {
+	if joint, ok := train.(*renumbered); ok { // units follow from the files
+		train = joint.Dataset
+	}
 	g, err := Grouping(d, folder)
 	if err != nil {
 		return nil, err
 	}
 	units, err := g.Of(train)
-	if opened, ok := train.(*dataset.Opened); ok && err == nil && !d.Public {
+	if opened, ok := train.(*dataset.Opened); ok && err == nil && !d.Public && !r.Begun {
 		if err := g.CheckNeighbours(opened, units); err != nil {
 			place, _ := Folder(d, folder) // Train has found it
 			return nil, ownersError(place, fmt.Errorf("%s: %w", place, err))
 		}
 	}
 	return units, err
-}
-
-// AdmittedUnits are the Units of a run that has begun, whose fingerprint fixes its images. Conflicts
-// between files are not looked for, since the run was admitted.
-func AdmittedUnits(d config.Data, folder string, images dataset.Dataset) (*dataset.Units, error) {
-	g, err := Grouping(d, folder)
-	if err != nil {
-		return nil, err
-	}
-	return g.Of(images)
 }
 
 // Grouping is how a config groups the images in a folder.

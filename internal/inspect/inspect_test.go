@@ -36,7 +36,7 @@ func TestEveryFileOfPairsIsKnown(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		folder, pairs := t.TempDir(), images.WithOrigins{Set: set, Regions: &images.Regions{
+		folder, pairs := t.TempDir(), images.Annotated{Set: set, Regions: &images.Regions{
 			Schema: regions.Schema{Kinds: []string{"spot"}, Boxes: boxes}, Annotation: func(int) regions.Annotation { return regions.FromMask(1, 2, []uint8{0, 1}) },
 		}}
 		l := images.LayoutOf(pairs)

@@ -58,14 +58,12 @@ func (p *pretrainer) drawGrid(ctx context.Context, folder string, step int) erro
 	for _, class := range shown {
 		g.RowLabels = append(g.RowLabels, classes[class])
 	}
-	if base.Config.NumClassEmbeds == 0 {
-		g.RowLabels = make([]string, len(shown))
-	}
 	panels := []struct {
 		title     string
 		prototype bool
 	}{{"by class", false}, {"by class and prototype", true}}
 	if base.Config.NumClassEmbeds == 0 {
+		g.RowLabels = make([]string, len(shown))
 		panels[0].title, panels[1].title = "unconditional", "by prototype"
 	}
 	if p.flow == nil {

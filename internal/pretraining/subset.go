@@ -1,6 +1,7 @@
 package pretraining
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/dploda/dploda/dataset"
@@ -15,22 +16,16 @@ func evenly(data dataset.Dataset, n int) []int {
 	for i := range data.Len() {
 		byClass[data.Label(i)] = append(byClass[data.Label(i)], i)
 	}
-	taken := make([]bool, data.Len())
-	for round := 0; n > 0; round++ {
+	var taken []int
+	for round := 0; len(taken) < n; round++ {
 		for _, ids := range byClass {
-			if round < len(ids) && n > 0 {
-				taken[ids[round]] = true
-				n--
+			if round < len(ids) && len(taken) < n {
+				taken = append(taken, ids[round])
 			}
 		}
 	}
-	var ids []int
-	for i, t := range taken {
-		if t {
-			ids = append(ids, i)
-		}
-	}
-	return ids
+	slices.Sort(taken)
+	return taken
 }
 
 // watched tells an observer how many of the images were asked for.
@@ -42,14 +37,10 @@ type watched struct {
 }
 
 func (w *watched) Image(i int) []uint8 {
-	w.count()
-	return w.Dataset.Image(i)
-}
-
-func (w *watched) count() {
 	w.mu.Lock()
-	defer w.mu.Unlock()
 	if w.done++; w.done%100 == 0 || w.done == w.Len() {
 		w.obs.Progress(watch.Progress{Stage: stageEncode, Done: w.done, Total: w.Len(), Unit: "images"})
 	}
+	w.mu.Unlock()
+	return w.Dataset.Image(i)
 }

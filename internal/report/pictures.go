@@ -48,7 +48,7 @@ const galleryImages = 36
 
 // DrawSamples writes share/samples.png, and gives the report its gallery. No private image is in them.
 func (r *Run) DrawSamples(m *sampler.Generator, synthetic, before dataset.Dataset, report *results.Report) error {
-	marked := images.WithOrigins{Set: synthetic, Regions: m.Regions()}
+	marked := images.Annotated{Set: synthetic, Regions: m.Regions()}
 	report.Gallery = results.NewGallery(marked, galleryImages)
 	report.Gallery.AddLabels(marked, m.Metadata())
 	grid := images.Grid{Title: fmt.Sprintf("%s: synthetic images", r.Spec.Name), RowLabels: r.rowLabels(), Scale: 2}

@@ -74,7 +74,7 @@ func withTable(t *testing.T, spec *config.RunSpec, o RunOptions, set dataset.Dat
 			return row
 		}
 		table := attributes.Table{ClassColumn: spec.Data.Table.Label, Classes: spec.Data.ClassNames, Schema: schema}
-		must(t, images.WriteFolder(o.Data, images.WithOrigins{Set: set, Metadata: &images.Metadata{Table: table, Row: known}}, images.Remote{}))
+		must(t, images.WriteFolder(o.Data, images.Annotated{Set: set, Metadata: &images.Metadata{Table: table, Row: known}}, images.Remote{}))
 	}
 	if schema := spec.Data.Annotations.Schema(); !schema.Empty() {
 		_, h, w := set.Shape()

@@ -90,7 +90,7 @@ func writeSamples(
 		return nil, false, err
 	}
 	p.obs.Stage("write the images")
-	set := images.WithOrigins{Set: drawn, Metadata: m.Metadata(), Regions: m.Regions()}
+	set := images.Annotated{Set: drawn, Metadata: m.Metadata(), Regions: m.Regions()}
 	if err := writeImages(p.folder, set, pngEncoders(ctx, d.workers)); err != nil {
 		return nil, false, err
 	}

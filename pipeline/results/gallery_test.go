@@ -64,7 +64,7 @@ func TestAGalleryOutlinesEachKindOfRegion(t *testing.T) {
 	marks := &images.Regions{Schema: regions.Schema{Kinds: []string{"common", "late", "none"}, Boxes: true}, Annotation: func(i int) regions.Annotation {
 		return regions.FromBoxes(4, 4, slices.Repeat([]regions.Object{{Kind: i / 18, Box: regions.Box{Bottom: 0.5, Right: 1}}}, 2))
 	}}
-	g := NewGallery(images.WithOrigins{Set: noiseOf(t, 20, 4, []string{"all"}), Regions: marks}, 20)
+	g := NewGallery(images.Annotated{Set: noiseOf(t, 20, 4, []string{"all"}), Regions: marks}, 20)
 	if all := g.Classes[0]; len(g.Kinds[0].Images) != perValue || !slices.Equal(g.Kinds[1].Images, all.Images[18:]) || !slices.Equal(g.Kinds[1].Outlines, all.Outlines[18:]) {
 		t.Errorf("the rows have other images: %v", g.Kinds)
 	}

@@ -23,10 +23,12 @@ const (
 	ProportionsReleased = "released" // as the run's noised class counts
 )
 
-// class finds a name. A folder's name may hold an accent as a character of its own, where a
+func (m *sharedModel) class(name string) int { return indexOfName(m.Classes, name) }
+
+// indexOfName finds a name. A folder's name may hold an accent as a character of its own, where a
 // keyboard gives one letter.
-func (m *sharedModel) class(name string) int {
-	return slices.IndexFunc(m.Classes, func(class string) bool { return norm.NFC.String(class) == norm.NFC.String(name) })
+func indexOfName(names []string, name string) int {
+	return slices.IndexFunc(names, func(class string) bool { return norm.NFC.String(class) == norm.NFC.String(name) })
 }
 
 // counts are the images of each class, out of n unless the options give them; nil where classes take turns.

@@ -10,7 +10,6 @@ import (
 	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
@@ -18,16 +17,10 @@ import (
 // name on the hub, for the caller to download. It is "" if the model needs none, cannot be read, or
 // if nothing is found.
 func FindEncoder(files SharedFiles) string {
-	if files.Run != "" {
-		if _, err := files.fromRun(); err != nil {
-			return ""
-		}
-	}
-	h, _, err := adapter.ReadHeader(files.Adapter)
-	if err != nil {
+	if _, err := files.fromRun(); err != nil {
 		return ""
 	}
-	recipe, err := results.ParseRecipe(h.Sampling)
+	recipe, _, err := readRecipe(files.Adapter)
 	if err != nil || recipe.Encoder == "" {
 		return ""
 	}

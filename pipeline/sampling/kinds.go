@@ -26,7 +26,7 @@ func parseKinds(schema regions.Schema, t attributes.Table, conditions []string) 
 	for _, given := range conditions {
 		condition := norm.NFC.String(given)
 		at := max(0, strings.LastIndex(condition, "="))
-		k := slices.IndexFunc(schema.Kinds, func(kind string) bool { return norm.NFC.String(kind) == condition[:at] })
+		k := indexOfName(schema.Kinds, condition[:at])
 		level := attributes.Column{Kind: attributes.Items}.Level(strings.TrimPrefix(condition[at:], "="))
 		_, ofLabels := parseWhere(t, []string{condition})
 		switch {

@@ -107,7 +107,7 @@ func (f *sampling) adopt(out *disk.Output, g *sampler.Generator) error {
 	}
 	then := &sampling{Sampled: &written, path: f.path}
 	return out.Prepare(func(staging string) error {
-		if err := cmp.Or(images.WriteTables(filepath.Join(staging, imagesFolder), then.layout(g)), then.writeRegions(staging, g), then.writeCard(staging, g)); err != nil {
+		if err := cmp.Or(images.WriteTables(filepath.Join(staging, imagesFolder), then.layout(g)), writeRegions(staging, then.layout(g), &written), then.writeCard(staging, g)); err != nil {
 			return err
 		}
 		return cmp.Or(out.Claim(f.path, f.archives(g)...), out.Claim(staging, append(f.tables(), results.DatasetCardFile)...))
@@ -147,11 +147,19 @@ func (f *sampling) install(out *disk.Output, staging string, g *sampler.Generato
 	if err := out.Install(names...); err != nil {
 		return err
 	}
+	if err := mergeFolders(staging, f.path, obs); err != nil {
+		return err
+	}
+	return disk.SyncFolder(f.path)
+}
+
+// mergeFolders moves the staged folders' files into those of out, and tells which it has left as they are.
+func mergeFolders(staging, out string, obs watch.Observer) error {
 	for _, name := range folders {
 		if !disk.Exists(staging, name) {
 			continue
 		}
-		differ, err := disk.Merge(filepath.Join(staging, name), filepath.Join(f.path, name))
+		differ, err := disk.Merge(filepath.Join(staging, name), filepath.Join(out, name))
 		if err != nil {
 			return err
 		}
@@ -159,7 +167,7 @@ func (f *sampling) install(out *disk.Output, staging string, g *sampler.Generato
 			obs.Note(terminal.Harmless(fmt.Sprintf("kept %s that dploda would write otherwise, such as %s", terminal.Count(len(differ), strings.TrimSuffix(name, "s")+" file"), differ[0])))
 		}
 	}
-	return disk.SyncFolder(f.path)
+	return nil
 }
 
 // ownPart matches what a sampling puts into the parts' folder.

@@ -135,7 +135,7 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 				return err
 			}
 		}
-		if err := cmp.Or(f.writeRegions(staging, g), f.writeCard(staging, g)); err != nil {
+		if err := cmp.Or(writeRegions(staging, f.layout(g), f.Sampled), f.writeCard(staging, g)); err != nil {
 			return err
 		}
 		return f.install(out, staging, g, obs)
@@ -155,11 +155,11 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 }
 
 // writeRegions stages what goes with the folder of images, and needs no pixels.
-func (f *sampling) writeRegions(staging string, g *sampler.Generator) error {
+func writeRegions(staging string, l images.Layout, s *results.Sampled) error {
 	writers := map[string]func(string, images.Layout) error{FormatFolder: images.WriteRegions, FormatCOCO: images.WriteCOCO, FormatYOLO: images.WriteYOLO}
-	for _, format := range f.Formats {
-		if write := writers[format]; write != nil && !f.Regions.Empty() {
-			if err := write(staging, f.layout(g)); err != nil {
+	for _, format := range s.Formats {
+		if write := writers[format]; write != nil && !s.Regions.Empty() {
+			if err := write(staging, l); err != nil {
 				return err
 			}
 		}
@@ -189,89 +189,71 @@ func (f *sampling) layout(g *sampler.Generator) images.Layout {
 }
 
 func (f *sampling) joinInto(ctx context.Context, staging, name string, g *sampler.Generator) error {
-	path, layout := filepath.Join(staging, name), f.layout(g)
-	if name == parquetFile {
-		return writeParquet(path, layout, func(add func([]uint8) error) error {
-			_, err := f.parts.Each(ctx, func(image []uint8) error { return add(g.Rounded(image)) })
-			return err
-		})
+	layout, pixels := f.layout(g), g.Rounded
+	if name == png16Folder || name == dicomFolder {
+		pixels = slices.Clip
 	}
 	var soft []float32 // writers ask for them after the last image
 	if g.LabelSize() > 0 {
 		layout.Probabilities = func(i int) []float32 { return soft[i*g.LabelSize():][:g.LabelSize()] }
 	}
+	return writeImages(filepath.Join(staging, name), layout, f.Sampled, func(add func([]uint8) error) (err error) {
+		soft, err = f.parts.Each(ctx, func(image []uint8) error { return add(pixels(image)) })
+		if err == nil && g.LabelSize() > 0 {
+			g.Balance(soft)
+		}
+		return err
+	})
+}
+
+// writeImages stores the images that each adds, in the format that has the path's name.
+func writeImages(path string, l images.Layout, s *results.Sampled, each func(add func(image []uint8) error) error) (err error) {
 	var w images.Writer
-	var err error
-	pixels := g.Rounded
-	switch name {
+	switch filepath.Base(path) {
+	case parquetFile:
+		return writeParquet(path, l, each)
+	case gridFile:
+		return writeGrid(path, l, s, each)
 	case png16Folder, dicomFolder:
-		w, err = f.createUnrounded(path, layout)
-		pixels = slices.Clip
+		w, err = createUnrounded(path, l, s)
+	case labelsFile:
+		w, err = images.CreateLabels(path, l)
+	case rgbFile:
+		w, err = images.CreateRGB(path, l)
+	case benchFile:
+		w, err = images.CreateDPImageBench(path, l)
+	case imagesFolder:
+		w, err = images.CreateFolder(path, l)
 	default:
-		w, err = createWriter(name, path, layout, f.Sampled)
+		w, err = images.CreateNPZ(path, l)
 	}
 	if err != nil {
 		return err
 	}
-	defer w.Abort()
-	if soft, err = f.parts.Each(ctx, func(image []uint8) error { return w.Add(pixels(image)) }); err != nil {
-		return err
-	}
-	if g.LabelSize() > 0 {
-		g.Balance(soft)
-	}
-	return w.Close()
-}
-
-// createWriter opens the writer of a file or folder of 8-bit pixels.
-func createWriter(name, path string, layout images.Layout, s *results.Sampled) (images.Writer, error) {
-	switch name {
-	case labelsFile:
-		return images.CreateLabels(path, layout)
-	case npzFile:
-		return images.CreateNPZ(path, layout)
-	case rgbFile:
-		return images.CreateRGB(path, layout)
-	case benchFile:
-		return images.CreateDPImageBench(path, layout)
-	case imagesFolder:
-		return images.CreateFolder(path, layout)
-	}
-	rows := make([][]images.Image, len(s.Classes))
-	return &gridWriter{Sampled: s, path: path, class: layout.Label, regions: layout.Regions, rows: rows}, nil
+	return images.WriteAll(w, each)
 }
 
 // GridColumns is how many images of a class a picture shows.
 const GridColumns = sampler.GridColumns
 
-// gridWriter is an images.Writer that keeps the first images of each class.
-type gridWriter struct {
-	*results.Sampled
-	path    string
-	class   func(i int) int
-	regions *images.Regions
-	added   int
-	rows    [][]images.Image
-}
-
-func (w *gridWriter) Add(image []uint8) error {
-	k := w.class(w.added)
-	if len(w.rows[k]) < GridColumns {
-		w.rows[k] = append(w.rows[k], w.regions.Outlined(w.added, images.Image{C: w.Shape[0], H: w.Shape[1], W: w.Shape[2], Pix: slices.Clone(image)}))
+// writeGrid draws the first images of each class.
+func writeGrid(path string, l images.Layout, s *results.Sampled, each func(add func(image []uint8) error) error) error {
+	rows, i := make([][]images.Image, len(s.Classes)), 0
+	if err := each(func(image []uint8) error {
+		if k := l.Label(i); len(rows[k]) < GridColumns {
+			rows[k] = append(rows[k], l.Regions.Outlined(i, images.Image{C: l.C, H: l.H, W: l.W, Pix: slices.Clone(image)}))
+		}
+		i++
+		return nil
+	}); err != nil {
+		return err
 	}
-	w.added++
-	return nil
-}
-
-func (w *gridWriter) Close() error {
-	panel := images.Panel{Title: fmt.Sprintf("%s, %d steps", w.Sample.Sampler, w.Sample.Steps)}
-	classes, names := images.Legible(w.Classes), []string(nil)
-	for k, row := range w.rows { // classes that were not asked for have no row
+	panel := images.Panel{Title: fmt.Sprintf("%s, %d steps", s.Sample.Sampler, s.Sample.Steps)}
+	classes, names := images.Legible(s.Classes), []string(nil)
+	for k, row := range rows { // classes that were not asked for have no row
 		if len(row) > 0 {
 			panel.Rows, names = append(panel.Rows, row), append(names, classes[k])
 		}
 	}
-	return images.Grid{Title: w.Run + ": " + w.Origins().Kind() + " images", RowLabels: names, Scale: 2, Panels: []images.Panel{panel}}.Write(w.path)
+	return images.Grid{Title: s.Run + ": " + s.Origins().Kind() + " images", RowLabels: names, Scale: 2, Panels: []images.Panel{panel}}.Write(path)
 }
-
-func (w *gridWriter) Abort() {}

@@ -134,60 +134,30 @@ func (r *PoolReport) join(ctx context.Context, members []*member, obs watch.Obse
 	if err != nil {
 		return err
 	}
+	each := func(add func([]uint8) error) (err error) {
+		for i := 0; i < set.Images && err == nil; i++ {
+			err = cmp.Or(ctx.Err(), add(set.image(i)))
+		}
+		return err
+	}
 	err = out.Prepare(func(staging string) error {
 		for _, format := range s.Formats {
-			if err := set.stage(ctx, staging, format, &s); err != nil {
+			if format == FormatCOCO || format == FormatYOLO {
+				continue
+			}
+			if err := writeImages(filepath.Join(staging, formatFile[format]), set.Layout, &s, each); err != nil {
 				return err
 			}
+		}
+		if err := writeRegions(staging, set.Layout, &s); err != nil {
+			return err
 		}
 		whole := slices.DeleteFunc(slices.Clone(r.Files), func(name string) bool { return slices.Contains(folders, name) })
 		if err := out.Install(whole...); err != nil {
 			return err
 		}
-		for _, name := range folders {
-			if !disk.Exists(staging, name) {
-				continue
-			}
-			if _, err := disk.Merge(filepath.Join(staging, name), filepath.Join(r.Out, name)); err != nil {
-				return err
-			}
-		}
-		return nil
+		return mergeFolders(staging, r.Out, watch.Quiet{})
 	})
 	r.Files = append(r.Files, results.StatementTextFile)
 	return disk.ExplainFull(err)
-}
-
-// stage writes one format into the staging folder.
-func (set *pooledSet) stage(ctx context.Context, staging, format string, s *results.Sampled) error {
-	each := func(add func([]uint8) error) error {
-		for i := range set.Images {
-			if err := cmp.Or(ctx.Err(), add(set.image(i))); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	name := formatFile[format]
-	path := filepath.Join(staging, name)
-	switch format {
-	case FormatParquet:
-		return writeParquet(path, set.Layout, each)
-	case FormatCOCO:
-		return images.WriteCOCO(staging, set.Layout)
-	case FormatYOLO:
-		return images.WriteYOLO(staging, set.Layout)
-	}
-	w, err := createWriter(name, path, set.Layout, s)
-	if err != nil {
-		return err
-	}
-	defer w.Abort()
-	if err := each(w.Add); err != nil {
-		return err
-	}
-	if err := w.Close(); err != nil || format != FormatFolder || set.Regions == nil {
-		return err
-	}
-	return images.WriteRegions(staging, set.Layout)
 }

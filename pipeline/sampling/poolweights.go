@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/text/unicode/norm"
-
 	"github.com/dploda/dploda/internal/sampler"
 )
 
@@ -122,9 +120,7 @@ func (p Pool) classTotals(members []*member, able [][]float32, opts SampleOption
 	return apportion(equal, most.plan.Sample.Images), nil
 }
 
-func (p Pool) class(name string) int {
-	return slices.IndexFunc(p.Classes, func(class string) bool { return norm.NFC.String(class) == norm.NFC.String(name) })
-}
+func (p Pool) class(name string) int { return indexOfName(p.Classes, name) }
 
 // weightsOf returns each run's weight in a class.
 func (p Pool) weightsOf(class int) (weights []float32) {

@@ -275,24 +275,14 @@ func bringsFolder(format string) bool {
 
 // settings are the run's with the options' changes.
 func (opts SampleOptions) settings(s config.Sample) (config.Sample, error) {
-	if opts.Images != nil {
-		s.Images = *opts.Images
-	}
+	s.Images, s.Steps = *cmp.Or(opts.Images, &s.Images), *cmp.Or(opts.Steps, &s.Steps)
 	if opts.Sampler != "" {
 		s.Sampler = opts.Sampler
 		if opts.Sampler != "ddim" {
 			s.Eta = 0
 		}
 	}
-	if opts.Steps != nil {
-		s.Steps = *opts.Steps
-	}
-	if opts.Guidance != nil {
-		s.Guidance = *opts.Guidance
-	}
-	if opts.Eta != nil {
-		s.Eta = *opts.Eta
-	}
+	s.Guidance, s.Eta = *cmp.Or(opts.Guidance, &s.Guidance), *cmp.Or(opts.Eta, &s.Eta)
 	return s, asFlag(s.Validate())
 }
 
@@ -342,14 +332,10 @@ func (m *sharedModel) generator(s *results.Sampled, dev device.Device, threads i
 	if err != nil {
 		return nil, err
 	}
-	if threads == 0 {
-		threads = runtime.NumCPU()
-	}
 	g := &sampler.Generator{
 		Base: m.base, Adapter: m.adapter, Encoder: m.linked.Encoder, Chain: m.linked.Chain, Times: m.Times(), Classes: m.Classes,
-		Settings: s.Sample, Key: key, Threads: threads, Device: dev, Turn: turnOf(s),
+		Settings: s.Sample, Key: key, Threads: cmp.Or(threads, runtime.NumCPU()), Device: dev, Turn: turnOf(s), WhereKinds: whereKinds(s),
 	}
-	g.WhereKinds = whereKinds(s)
 	m.condition(g, s)
 	return g, nil
 }

@@ -270,12 +270,11 @@ func contents(t *testing.T, folder string) map[string]string {
 func TestPictureNumbersClassesAsTheRunDoes(t *testing.T) {
 	var pictures [][]byte
 	for _, classes := range [][]string{{"猫", "犬"}, {"cat", "class 1"}} {
-		w := &gridWriter{Sampled: &results.Sampled{Shape: [3]int{1, 2, 2}, Classes: classes}, path: filepath.Join(t.TempDir(), "samples.png"),
-			class: func(int) int { return 1 }, rows: make([][]images.Image, len(classes))}
-		if err := errors.Join(w.Add(make([]byte, 4)), w.Close()); err != nil {
+		path, layout := filepath.Join(t.TempDir(), gridFile), images.Layout{C: 1, H: 2, W: 2, Label: func(int) int { return 1 }}
+		if err := writeGrid(path, layout, &results.Sampled{Classes: classes}, func(add func([]uint8) error) error { return add(make([]byte, 4)) }); err != nil {
 			t.Fatal(err)
 		}
-		content, err := os.ReadFile(w.path)
+		content, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -44,12 +44,9 @@ type sharedModel struct {
 // openShared reads a fine-tuned model and checks that its files belong
 // together.
 func openShared(files SharedFiles) (*sharedModel, error) {
-	named := ""
-	if files.Run != "" {
-		var err error
-		if named, err = files.fromRun(); err != nil {
-			return nil, err
-		}
+	named, err := files.fromRun()
+	if err != nil {
+		return nil, err
 	}
 	if files.Adapter == "" {
 		return nil, badOption("no fine-tuned model is given: give --run RUN, a run's folder or its share/, or --adapter FILE")
@@ -61,15 +58,12 @@ func openShared(files SharedFiles) (*sharedModel, error) {
 	if err != nil {
 		return nil, err
 	}
-	h, _, err := adapter.ReadHeader(files.Adapter)
+	recipe, baseHash, err := readRecipe(files.Adapter)
 	if err != nil {
 		return nil, err
 	}
-	m := &sharedModel{adapterHash: sampler.Hash(content), share: filepath.Dir(files.Adapter)}
-	if m.Recipe, err = results.ParseRecipe(h.Sampling); err != nil {
-		return nil, fmt.Errorf("%s %w", files.Adapter, err)
-	}
-	if m.base, err = findBase(files, named, h.BaseHash); err != nil {
+	m := &sharedModel{Recipe: recipe, adapterHash: sampler.Hash(content), share: filepath.Dir(files.Adapter)}
+	if m.base, err = findBase(files, named, baseHash); err != nil {
 		return nil, err
 	}
 	if m.base, err = m.base.ForThumbnails(m.Image, m.Thumbnail); err != nil {
@@ -133,15 +127,23 @@ func RunOf(share string) (string, error) {
 	if !disk.Exists(path) {
 		return "", nil
 	}
-	h, _, err := adapter.ReadHeader(path)
+	recipe, _, err := readRecipe(path)
 	if err != nil {
 		return "", err
 	}
-	recipe, err := results.ParseRecipe(h.Sampling)
-	if err != nil {
-		return "", fmt.Errorf("%s %w", path, err)
-	}
 	return recipe.RunID, nil
+}
+
+// readRecipe returns what an adapter's header says: how to sample, and the hash of its base.
+func readRecipe(path string) (recipe *results.Recipe, baseHash string, _ error) {
+	h, _, err := adapter.ReadHeader(path)
+	if err != nil {
+		return nil, "", err
+	}
+	if recipe, err = results.ParseRecipe(h.Sampling); err != nil {
+		return nil, "", fmt.Errorf("%s %w", path, err)
+	}
+	return recipe, h.BaseHash, nil
 }
 
 // fits holds the recipe against the adapter and the base.
@@ -160,6 +162,9 @@ func (m *sharedModel) fits() error {
 // fromRun fills in what a run's folder, or a copy of its share/, says, and returns the base
 // that the run's config names, "" where there is none.
 func (f *SharedFiles) fromRun() (base string, err error) {
+	if f.Run == "" {
+		return "", nil
+	}
 	if f.Adapter != "" {
 		return "", badOption("--run says where the adapter is: leave --adapter out")
 	}

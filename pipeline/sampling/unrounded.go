@@ -78,8 +78,8 @@ func aboutLevels(s *results.Sampled) string {
 }
 
 // createUnrounded begins the folder of a format of 16 bits.
-func (f *sampling) createUnrounded(path string, l images.Layout) (images.Writer, error) {
-	levels := levelsOf(f.Sampled)
+func createUnrounded(path string, l images.Layout, s *results.Sampled) (images.Writer, error) {
+	levels := levelsOf(s)
 	words := func(image []uint8) images.Words { return images.Words{C: l.C, H: l.H, W: l.W, Pix: image} }
 	if filepath.Base(path) == png16Folder {
 		encoder := images.NewEncoder()
@@ -89,7 +89,7 @@ func (f *sampling) createUnrounded(path string, l images.Layout) (images.Writer,
 	}
 	return images.CreateFolderOf(path, l, ".dcm", func(i int, image []uint8) ([]byte, error) {
 		return dicomfile.Encode(dicomfile.Image{
-			Words: words(image), Levels: levels, Run: f.RunID, Index: i, Class: l.Classes[l.Label(i)],
+			Words: words(image), Levels: levels, Run: s.RunID, Index: i, Class: l.Classes[l.Label(i)],
 		})
 	})
 }

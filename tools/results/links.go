@@ -17,14 +17,10 @@ func fill(root fs.FS, page string) ([]byte, error) {
 	if err == nil && !figure.Match(text) && !table.Match(text) && !pairsTable.Match(text) && !sitesTable.Match(text) {
 		return nil, fmt.Errorf("%s links to no report", page)
 	}
-	if err == nil {
-		text, err = fillTables(root, text)
-	}
-	if err == nil {
-		text, err = fillPairs(root, text)
-	}
-	if err == nil {
-		text, err = fillSites(root, text)
+	for _, fillKind := range []func(fs.FS, []byte) ([]byte, error){fillTables, fillPairs, fillSites} {
+		if err == nil {
+			text, err = fillKind(root, text)
+		}
 	}
 	text = figure.ReplaceAllFunc(text, func(link []byte) []byte {
 		parts := figure.FindStringSubmatch(string(link))

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -22,10 +21,7 @@ func fillPairs(root fs.FS, text []byte) (_ []byte, failed error) {
 				Units           int
 				Synthetic, Real map[string]any
 			}
-			content, err := fs.ReadFile(root, "docs/results/pairs/"+name+".json")
-			if err == nil {
-				err = json.Unmarshal(content, &r)
-			}
+			err := readJSON(root, "docs/results/pairs/"+name+".json", &r)
 			synthetic, _ := r.Synthetic[r.Figure].(float64)
 			real, ok := r.Real[r.Figure].(float64)
 			if !ok {

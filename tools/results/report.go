@@ -1,24 +1,29 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"io/fs"
 	"strconv"
 	"strings"
+
+	"github.com/dploda/dploda/internal/format/jsonfile"
 )
 
 const accuracyPointer = "/classifier_accuracy"
 
-// number returns the one at a JSON pointer in a report. A test run's is refused: its noise is predictable.
-func number(root fs.FS, name, pointer string) (float64, error) {
+func readJSON(root fs.FS, name string, v any) error {
 	content, err := fs.ReadFile(root, name)
 	if err != nil {
-		return 0, err
+		return err
 	}
+	return jsonfile.Decode(name, content, v)
+}
+
+// number returns the one at a JSON pointer in a report. A test run's is refused: its noise is predictable.
+func number(root fs.FS, name, pointer string) (float64, error) {
 	var value any
-	if err := json.Unmarshal(content, &value); err != nil {
-		return 0, fmt.Errorf("%s: %w", name, err)
+	if err := readJSON(root, name, &value); err != nil {
+		return 0, err
 	}
 	if child(value, "test_mode") == true {
 		return 0, fmt.Errorf("%s is of a test run", name)

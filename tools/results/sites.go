@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -26,10 +25,7 @@ func fillSites(root fs.FS, text []byte) (_ []byte, failed error) {
 				Title string
 				Runs  []figures
 			}
-			content, err := fs.ReadFile(root, "docs/results/sites/"+name+".json")
-			if err == nil {
-				err = json.Unmarshal(content, &r)
-			}
+			err := readJSON(root, "docs/results/sites/"+name+".json", &r)
 			if len(r.Runs) == 0 {
 				failed = errors.Join(failed, err, fmt.Errorf("record %s lacks its figures", name))
 				continue

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"path"
@@ -28,15 +26,11 @@ func drawSizes(root fs.FS, name string) ([]byte, error) {
 }
 
 func bySize(root fs.FS, name string) (points []plots.Point, _ error) {
-	content, err := fs.ReadFile(root, name)
-	if err != nil {
-		return nil, err
-	}
 	var record struct {
 		Accuracy map[int]float64 `json:"from_scratch"`
 	}
-	if err := json.Unmarshal(content, &record); err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+	if err := readJSON(root, name, &record); err != nil {
+		return nil, err
 	}
 	for _, images := range slices.Sorted(maps.Keys(record.Accuracy)) {
 		y := 100 * record.Accuracy[images]

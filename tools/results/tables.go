@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -110,12 +109,8 @@ func fillTables(root fs.FS, text []byte) ([]byte, error) {
 }
 
 func readRecord(root fs.FS, name string) (r record, _ error) {
-	content, err := fs.ReadFile(root, recordsFolder+name+".json")
-	if err != nil {
+	if err := readJSON(root, recordsFolder+name+".json", &r); err != nil {
 		return r, err
-	}
-	if err := json.Unmarshal(content, &r); err != nil {
-		return r, fmt.Errorf("record %s: %w", name, err)
 	}
 	strict, err := readRecord(root, name+"-epsilon1")
 	if errors.Is(err, fs.ErrNotExist) {

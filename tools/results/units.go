@@ -1,8 +1,6 @@
 package main
 
 import (
-	"encoding/json"
-	"fmt"
 	"io/fs"
 	"path"
 	"strings"
@@ -15,18 +13,13 @@ func drawUnits(root fs.FS, name string) ([]byte, error) {
 	set := strings.TrimSuffix(path.Base(name), ".svg")
 	plot := plots.Plot{Title: set + ", the default run at ε = 8", XLabel: "units", YLabel: "balanced accuracy, %"}
 	for _, method := range []string{"today", "before"} {
-		record := path.Join(path.Dir(name), method+".json")
-		content, err := fs.ReadFile(root, record)
-		if err != nil {
-			return nil, err
-		}
 		var cases []struct {
 			Collection string
 			Units      float64
 			figures
 		}
-		if err := json.Unmarshal(content, &cases); err != nil {
-			return nil, fmt.Errorf("%s: %w", record, err)
+		if err := readJSON(root, path.Join(path.Dir(name), method+".json"), &cases); err != nil {
+			return nil, err
 		}
 		cnn, probe := plots.Series{Name: "cnn, " + method}, plots.Series{Name: "probe, " + method}
 		for _, c := range cases {

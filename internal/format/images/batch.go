@@ -1,7 +1,6 @@
 package images
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -30,14 +29,13 @@ func EncodeBatch(c, h, w int, pixels []uint8) (batch []byte, err error) {
 	if len(pixels)%(c*h*w) != 0 {
 		return nil, errors.New("the last image of a batch is cut off")
 	}
-	var file bytes.Buffer
-	encoder := newEncoder()
+	encoder := NewEncoder()
 	for pix := range slices.Chunk(pixels, c*h*w) {
-		file.Reset()
-		if err := encoder.Encode(&file, Image{C: c, H: h, W: w, Pix: pix}.standard()); err != nil {
+		file, err := encoder.Encode(Image{C: c, H: h, W: w, Pix: pix})
+		if err != nil {
 			return nil, err
 		}
-		batch = append(binary.LittleEndian.AppendUint32(batch, uint32(file.Len())), file.Bytes()...)
+		batch = append(binary.LittleEndian.AppendUint32(batch, uint32(len(file))), file...)
 	}
 	return batch, nil
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"image"
 	"image/png"
 	"io"
 	"os"
@@ -34,10 +35,6 @@ type oneBuffer struct{ kept *png.EncoderBuffer }
 func (p *oneBuffer) Get() *png.EncoderBuffer  { return p.kept }
 func (p *oneBuffer) Put(b *png.EncoderBuffer) { p.kept = b }
 
-func newEncoder() png.Encoder {
-	return png.Encoder{CompressionLevel: png.BestSpeed, BufferPool: new(oneBuffer)}
-}
-
 // Encoder makes PNG files of many images, one after another.
 type Encoder struct {
 	png    png.Encoder
@@ -45,12 +42,16 @@ type Encoder struct {
 }
 
 // NewEncoder returns one that compresses fast.
-func NewEncoder() *Encoder { return &Encoder{png: newEncoder()} }
+func NewEncoder() *Encoder {
+	return &Encoder{png: png.Encoder{CompressionLevel: png.BestSpeed, BufferPool: new(oneBuffer)}}
+}
 
 // Encode returns a file that is valid until the next call.
-func (e *Encoder) Encode(m Image) ([]byte, error) {
+func (e *Encoder) Encode(m Image) ([]byte, error) { return e.encode(m.standard()) }
+
+func (e *Encoder) encode(m image.Image) ([]byte, error) {
 	e.buffer.Reset()
-	err := e.png.Encode(&e.buffer, m.standard())
+	err := e.png.Encode(&e.buffer, m)
 	return e.buffer.Bytes(), err
 }
 
@@ -103,10 +104,10 @@ func (f *Folder) failed(err error) error {
 // Add implements Writer.
 func (f *Folder) Add(image []uint8) error {
 	file, err := f.encode(f.added, image)
-	if err != nil {
-		return f.failed(err)
+	if err == nil {
+		err = f.write(f.added, file)
 	}
-	if err := f.write(f.added, file); err != nil {
+	if err != nil {
 		return f.failed(err)
 	}
 	f.added++

@@ -48,9 +48,7 @@ func (e *Encoder) EncodeMask(a regions.Annotation, kinds int) ([]byte, error) {
 	if kinds == 1 {
 		palette[1] = color.White
 	}
-	e.buffer.Reset()
-	err := e.png.Encode(&e.buffer, &image.Paletted{Pix: a.Mask, Stride: a.W, Rect: image.Rect(0, 0, a.W, a.H), Palette: palette})
-	return e.buffer.Bytes(), err
+	return e.encode(&image.Paletted{Pix: a.Mask, Stride: a.W, Rect: image.Rect(0, 0, a.W, a.H), Palette: palette})
 }
 
 // corners are xmin, ymin, xmax and ymax, at the outer edges of a box's pixels.
@@ -115,19 +113,12 @@ func writePairs(path string, l Layout) error {
 
 // writeTwins stores a file for each image, under the path and the stem that it has in its Folder.
 func writeTwins(path, extension string, l Layout, encode func(regions.Annotation) ([]byte, error)) error {
-	f, err := CreateFolder(path, l)
+	f, err := CreateFolderOf(path, l, extension, func(i int, _ []uint8) ([]byte, error) { return encode(l.Regions.Annotation(i)) })
+	for i := 0; i < l.Images && err == nil; i++ {
+		err = f.Add(nil)
+	}
 	if err != nil {
 		return err
-	}
-	f.twins = extension
-	for ; f.added < l.Images; f.added++ {
-		content, err := encode(l.Regions.Annotation(f.added))
-		if err == nil {
-			err = f.write(f.added, content)
-		}
-		if err != nil {
-			return f.failed(err)
-		}
 	}
 	return f.Close()
 }

@@ -42,17 +42,16 @@ func LayoutOf(s Set) Layout {
 	if soft, ok := s.(interface{ Probabilities(i int) []float32 }); ok && s.Len() > 0 && soft.Probabilities(0) != nil {
 		l.Probabilities = soft.Probabilities
 	}
-	if mixed, ok := s.(WithOrigins); ok {
-		l = LayoutOf(mixed.Set)
-		l.Origin, l.Metadata, l.Regions = mixed.Origin, mixed.Metadata, mixed.Regions
+	if a, ok := s.(Annotated); ok {
+		l = LayoutOf(a.Set)
+		l.Metadata, l.Regions = a.Metadata, a.Regions
 	}
 	return l
 }
 
-// WithOrigins is a set whose Layout has this Origin, these Metadata and these Regions.
-type WithOrigins struct {
+// Annotated is a set whose Layout has these Metadata and these Regions.
+type Annotated struct {
 	Set
-	Origin   func(i int) string
 	Metadata *Metadata
 	Regions  *Regions
 }
@@ -79,11 +78,19 @@ func WriteNPZ(path string, s Set) error {
 }
 
 func writeAll(w Writer, s Set) error {
-	defer w.Abort()
-	for i := range s.Len() {
-		if err := w.Add(s.Image(i)); err != nil {
-			return err
+	return WriteAll(w, func(add func([]uint8) error) (err error) {
+		for i := 0; i < s.Len() && err == nil; i++ {
+			err = add(s.Image(i))
 		}
+		return err
+	})
+}
+
+// WriteAll gives w the images that each adds, and closes it.
+func WriteAll(w Writer, each func(add func(image []uint8) error) error) error {
+	defer w.Abort()
+	if err := each(w.Add); err != nil {
+		return err
 	}
 	return w.Close()
 }

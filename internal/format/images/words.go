@@ -62,7 +62,5 @@ func (e *Encoder) EncodeWords(m Words, l Levels) ([]byte, error) {
 	if m.C == 3 {
 		picture = &image.RGBA64{Pix: pix, Stride: 8 * m.W, Rect: frame}
 	}
-	e.buffer.Reset()
-	err := e.png.Encode(&e.buffer, picture)
-	return e.buffer.Bytes(), err
+	return e.encode(picture)
 }

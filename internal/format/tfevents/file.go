@@ -2,6 +2,7 @@ package tfevents
 
 import (
 	"bytes"
+	"cmp"
 	"os"
 )
 
@@ -45,10 +46,4 @@ func (f *File) put(record []byte) error {
 }
 
 // Close takes away what was there and not given again.
-func (f *File) Close() error {
-	err := f.f.Truncate(f.end)
-	if closed := f.f.Close(); err == nil {
-		err = closed
-	}
-	return err
-}
+func (f *File) Close() error { return cmp.Or(f.f.Truncate(f.end), f.f.Close()) }

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/process/logs"
+	"github.com/dploda/dploda/internal/storage/rundir"
 )
 
 // How much of a log's end is shown.
@@ -56,25 +58,14 @@ func ReadLog(r io.Reader) ([]LogLine, error) {
 	}
 }
 
-// endOf reads the last whole lines of a file; none where it cannot be read.
-func endOf(path string) string {
-	f, err := os.Open(path)
+// Log is the end of the log in the run's folder; none where it cannot be read.
+func (t *Tracker) Log() []LogLine {
+	f, err := os.Open(filepath.Join(t.folder, rundir.LogFile))
 	if err != nil {
-		return ""
+		return nil
 	}
 	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return ""
-	}
-	from := max(0, info.Size()-mostLog)
-	content, err := io.ReadAll(io.NewSectionReader(f, from, mostLog))
-	if err != nil {
-		return ""
-	}
-	text := string(content)
-	if from > 0 {
-		_, text, _ = strings.Cut(text, "\n")
-	}
-	return text
+	_, _ = f.Seek(-mostLog-1, io.SeekEnd) // a shorter one is read from its beginning
+	lines, _ := ReadLog(f)
+	return lines
 }

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"maps"
 	"sync"
 	"time"
 )
@@ -28,11 +29,7 @@ func (s *Steady) Get(path string) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.now()
-	for path, k := range s.kept {
-		if now.Sub(k.at) >= Every {
-			delete(s.kept, path)
-		}
-	}
+	maps.DeleteFunc(s.kept, func(_ string, k kept) bool { return now.Sub(k.at) >= Every })
 	if k, ok := s.kept[path]; ok {
 		return k.page, nil
 	}

@@ -133,6 +133,3 @@ func (t *Tracker) Look() (*Run, error) {
 	}
 	return &r, nil
 }
-
-// Log is the end of the log in the run's folder.
-func (t *Tracker) Log() []LogLine { return LogEnd(endOf(filepath.Join(t.folder, rundir.LogFile))) }

@@ -75,13 +75,14 @@ func TestLogEnd(t *testing.T) {
 	if lines := LogEnd(strings.Repeat("x\n", 500) + "last"); len(lines) != mostLines || lines[mostLines-1].Text != "last" {
 		t.Errorf("%d lines", len(lines))
 	}
-	path := filepath.Join(t.TempDir(), "run.log")
-	if text := endOf(path); text != "" {
-		t.Errorf("a log that is not there ends in %q", text)
+	tracker := &Tracker{folder: t.TempDir()}
+	if lines := tracker.Log(); lines != nil {
+		t.Errorf("a log that is not there ends in %q", lines)
 	}
-	appendTo(t, path, strings.Repeat("0123456\n", mostLog))
-	if text := endOf(path); len(text) > mostLog || !strings.HasPrefix(text, "0123456\n") || !strings.HasSuffix(text, "\n") {
-		t.Errorf("%d bytes, from %.20q", len(text), text)
+	long := strings.Repeat("x", mostLog/4)
+	appendTo(t, filepath.Join(tracker.folder, "run.log"), strings.Repeat(long+"\n", 9))
+	if lines := tracker.Log(); len(lines) != 3 || lines[0].Text != long {
+		t.Errorf("a long log ends in %d lines, and 3 whole ones fit", len(lines))
 	}
 }
 

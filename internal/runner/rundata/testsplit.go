@@ -62,21 +62,26 @@ func (d *Data) ParallelCopies(p *runplan.Plan) int {
 // CheckDisjoint checks the premise of parallel composition, and counts the test images that have a copy among the
 // training images. Images in arrays have no names, so an array that is read for both shows only by its pixels.
 func CheckDisjoint(test, train dataset.Dataset) (int, error) {
-	n := copies(test, train)
-	if n > 0 && (n >= min(test.Len(), train.Len()) || shareAFile(test, train)) {
+	n := countAmong(hashesOf(test), hashesOf(train))
+	if n > 0 && (n >= min(test.Len(), train.Len()) || countAmong(pathsOf(test), pathsOf(train)) > 0) { // as after a manifest was edited
 		return n, errors.New("score.parallel needs test images that are not trained on, and the same files are read " +
 			"for both: keep each in one split, or replace score.test_images by score.held_out")
 	}
 	return n, nil
 }
 
-// shareAFile reports whether a file is in both sets, as after a manifest was edited.
-func shareAFile(a, b dataset.Dataset) bool {
-	known := map[string]bool{}
-	for _, path := range pathsOf(a) {
-		known[path] = true
+// countAmong counts the values of some that all has too.
+func countAmong[T comparable](some, all []T) (n int) {
+	known := map[T]bool{}
+	for _, v := range all {
+		known[v] = true
 	}
-	return slices.ContainsFunc(pathsOf(b), func(path string) bool { return known[path] })
+	for _, v := range some {
+		if known[v] {
+			n++
+		}
+	}
+	return n
 }
 
 func pathsOf(d dataset.Dataset) (paths []string) {
@@ -88,21 +93,14 @@ func pathsOf(d dataset.Dataset) (paths []string) {
 	return paths
 }
 
-// copies counts the images that another set has too.
-func copies(some, among dataset.Dataset) (n int) {
-	known := map[[sha256.Size]byte]bool{}
-	for i := range among.Len() {
-		known[sha256.Sum256(among.Image(i))] = true
+func hashesOf(d dataset.Dataset) (hashes [][sha256.Size]byte) {
+	for i := range d.Len() {
+		hashes = append(hashes, sha256.Sum256(d.Image(i)))
 	}
-	for i := range some.Len() {
-		if known[sha256.Sum256(some.Image(i))] {
-			n++
-		}
-	}
-	return n
+	return hashes
 }
 
-func (s Source) testImagesOfTrainedUnits(d *Data) (n int, _ error) {
+func (s Source) testImagesOfTrainedUnits(d *Data) (int, error) {
 	train, fromFiles := d.Train.Images.(*dataset.Opened)
 	if !fromFiles || !s.Spec.Data.Grouped() {
 		return 0, nil
@@ -110,14 +108,5 @@ func (s Source) testImagesOfTrainedUnits(d *Data) (n int, _ error) {
 	grouping, groupingErr := inputs.Grouping(s.Spec.Data, s.Folder)
 	trainNames, trainErr := grouping.Names(train)
 	testNames, testErr := grouping.Names(d.Scored.Images.(*dataset.Opened))
-	trained := map[string]bool{}
-	for _, name := range trainNames {
-		trained[name] = true
-	}
-	for _, name := range testNames {
-		if trained[name] {
-			n++
-		}
-	}
-	return n, errors.Join(groupingErr, trainErr, testErr)
+	return countAmong(testNames, trainNames), errors.Join(groupingErr, trainErr, testErr)
 }

@@ -111,6 +111,6 @@ func readTraining(s rundata.Source, key [32]byte) (heldImages, error) {
 	if err != nil {
 		return heldImages{}, err
 	}
-	units, err := inputs.AdmittedUnits(s.Spec.Data, s.Folder, images)
+	units, err := s.Reader.Units(s.Spec.Data, s.Folder, images)
 	return heldImages{key: key, Data: rundata.Data{Train: rundata.Set{Images: images, Units: units}}}, err
 }

@@ -79,11 +79,7 @@ func fetchModel[M any](w *Provider, name string, load func(string) (*M, error)) 
 }
 
 // decodeSampling makes the generator that `dploda sample` makes of the same files.
-func (m *releasedModels) decodeSampling(state []byte) (*sampler.Generator, error) {
-	var from samplingFrom
-	if err := json.Unmarshal(state, &from); err != nil {
-		return nil, fmt.Errorf("the sampling's parameters are damaged: %w", err)
-	}
+func (m *releasedModels) decodeSampling(from *samplingFrom) (*sampler.Generator, error) {
 	if len(from.Key) != len(draws.Key{}) || m.base == nil {
 		return nil, errors.New("the sampling's parameters are not this job's")
 	}

@@ -27,7 +27,7 @@ import (
 type sampleTask struct {
 	noSteps
 	factory interface {
-		decodeSampling([]byte) (*sampler.Generator, error)
+		decodeSampling(*samplingFrom) (*sampler.Generator, error)
 	}
 	compiled *sampler.Compiled
 }
@@ -66,11 +66,7 @@ func EncodeSampling(
 }
 
 // decodeSampling is the inverse of EncodeSampling.
-func (f *Factory) decodeSampling(state []byte) (g *sampler.Generator, err error) {
-	var from samplingFrom
-	if err := json.Unmarshal(state, &from); err != nil {
-		return nil, fmt.Errorf("the sampling's parameters are damaged: %w", err)
-	}
+func (f *Factory) decodeSampling(from *samplingFrom) (g *sampler.Generator, err error) {
 	if len(from.Key) != len(draws.Key{}) || f.Generative == nil {
 		return nil, errors.New("the sampling's parameters are not this run's")
 	}
@@ -98,7 +94,11 @@ func (s *samplingFrom) attach(g *sampler.Generator) error {
 // SetParameters implements worker.Task.
 func (t *sampleTask) SetParameters(state []byte) error {
 	t.Drop()
-	g, err := t.factory.decodeSampling(state)
+	var from samplingFrom
+	if err := json.Unmarshal(state, &from); err != nil {
+		return fmt.Errorf("the sampling's parameters are damaged: %w", err)
+	}
+	g, err := t.factory.decodeSampling(&from)
 	if err != nil {
 		return err
 	}

@@ -112,7 +112,7 @@ func read(t *testing.T, data config.Data, folder string) string {
 	t.Helper()
 	images, err := inputs.Train(data, folder)
 	must(t, err)
-	units, err := inputs.AdmittedUnits(data, folder, images)
+	units, err := inputs.Reader{Begun: true}.Units(data, folder, images)
 	must(t, err)
 	var all []string
 	for unit := range units.Len() {

@@ -1,6 +1,8 @@
 package distill
 
 import (
+	"cmp"
+
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/resample"
@@ -108,12 +110,4 @@ func (c *canvas) addPenalties(gradient, image, start []float32) {
 	}
 }
 
-func sign(v float32) float32 {
-	switch {
-	case v > 0:
-		return 1
-	case v < 0:
-		return -1
-	}
-	return 0
-}
+func sign(v float32) float32 { return float32(cmp.Compare(v, 0)) }

@@ -60,20 +60,7 @@ func (t *Teacher) input(features []float32) []float32 {
 // frequent; nil if it knows none, or if the features are no numbers. A temperature above 1 flattens
 // them, so that they tell a student of the unlikely classes too (Hinton et al. 2015).
 func (t *Teacher) Probabilities(features []float32, temperature float64) []float32 {
-	p := t.posterior(t.input(features), temperature, func(class int) float64 {
-		if t.Knows(class) {
-			return 1
-		}
-		return 0
-	})
-	if math.IsNaN(float64(p[0])) {
-		return nil
-	}
-	return p
-}
-
-// posterior is the softmax of an input's scores, each class weighed by its prior.
-func (t *Teacher) posterior(x []float32, temperature float64, prior func(class int) float64) []float32 {
+	x := t.input(features)
 	const faintest = -60 // of a score below the best one; fmath.Exp has a range
 	scores := make([]float64, t.Classes())
 	for k, w := range t.Weights {
@@ -81,12 +68,18 @@ func (t *Teacher) posterior(x []float32, temperature float64, prior func(class i
 	}
 	best, sum := slices.Max(scores), 0.0
 	for k, s := range scores {
-		scores[k] = float64(prior(k) * fmath.Exp(max(s-best, faintest)))
+		scores[k] = 0
+		if t.Knows(k) {
+			scores[k] = fmath.Exp(max(s-best, faintest))
+		}
 		sum += scores[k]
 	}
 	p := make([]float32, len(scores))
 	for k, s := range scores {
 		p[k] = float32(s / sum)
+	}
+	if math.IsNaN(float64(p[0])) {
+		return nil
 	}
 	return p
 }
