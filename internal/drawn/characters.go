@@ -2,7 +2,7 @@ package drawn
 
 import (
 	"math"
-	"strconv"
+	"slices"
 
 	"github.com/dploda/dploda/dataset"
 )
@@ -30,13 +30,7 @@ const (
 )
 
 // Classes are the names of the characters.
-func (a *Alphabet) Classes() []string {
-	names := make([]string, len(a.programs))
-	for i := range names {
-		names[i] = "character-" + strconv.Itoa(i)
-	}
-	return names
-}
+func (a *Alphabet) Classes() []string { return numbered("character", len(a.programs)) }
 
 // Draw returns n drawings of the classes in turn.
 func (a *Alphabet) Draw(n int) *dataset.Memory {
@@ -107,7 +101,8 @@ func newStroke(s *stream, start point, ends []point) stroke {
 func openPoint(s *stream, control, ends []point) (p point) {
 	for range 100 { // crowded frames may leave no such point
 		p = point{s.uniform(-1, 1), s.uniform(-1, 1)}
-		if apart(p, control[0], 0.6) && apart(p, control[len(control)-1], 0.6) && allApart(p, ends, 0.15) {
+		crowded := slices.ContainsFunc(ends, func(end point) bool { return !apart(p, end, 0.15) })
+		if apart(p, control[0], 0.6) && apart(p, control[len(control)-1], 0.6) && !crowded {
 			break
 		}
 	}
@@ -118,15 +113,6 @@ func openPoint(s *stream, control, ends []point) (p point) {
 func apart(p, q point, d float64) bool {
 	r := p.minus(q)
 	return dot(r, r) >= d
-}
-
-func allApart(p point, others []point, d float64) bool {
-	for _, q := range others {
-		if !apart(p, q, d) {
-			return false
-		}
-	}
-	return true
 }
 
 // fill moves and scales a program so that it fills the frame: its longer side

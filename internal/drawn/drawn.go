@@ -11,6 +11,7 @@
 package drawn
 
 import (
+	"fmt"
 	"runtime"
 	"sync"
 
@@ -20,6 +21,15 @@ import (
 // Side is the height and width of every small drawing, in pixels; one grey channel,
 // paper 0 and ink up to 255.
 const Side = 28
+
+// numbered are the names of n classes.
+func numbered(kind string, n int) []string {
+	names := make([]string, n)
+	for i := range names {
+		names[i] = fmt.Sprintf("%s-%d", kind, i)
+	}
+	return names
+}
 
 // drawer paints drawing number of a class into dst, which holds paper.
 type drawer func(dst []uint8, class, number int)

@@ -1,8 +1,9 @@
 package drawn
 
 import (
+	"cmp"
 	"math"
-	"strconv"
+	"slices"
 
 	"github.com/dploda/dploda/dataset"
 )
@@ -31,13 +32,7 @@ const (
 )
 
 // Classes are the names of the objects.
-func (o *Objects) Classes() []string {
-	names := make([]string, len(o.programs))
-	for i := range names {
-		names[i] = "object-" + strconv.Itoa(i)
-	}
-	return names
-}
+func (o *Objects) Classes() []string { return numbered("object", len(o.programs)) }
 
 // Draw returns n drawings of the classes in turn.
 func (o *Objects) Draw(n int) *dataset.Memory {
@@ -133,11 +128,7 @@ func bothHalves(l []point) []point {
 	for _, p := range l {
 		right = append(right, point{math.Abs(p.x), p.y})
 	}
-	for i := range right { // insertion sort from top to bottom
-		for k := i; k > 0 && right[k].y < right[k-1].y; k-- {
-			right[k], right[k-1] = right[k-1], right[k]
-		}
-	}
+	slices.SortStableFunc(right, func(a, b point) int { return cmp.Compare(a.y, b.y) })
 	for i := len(right) - 1; i >= 0; i-- {
 		right = append(right, point{-right[i].x, right[i].y})
 	}

@@ -63,13 +63,8 @@ func render(dst []uint8, strokes []line, s *stream) {
 	width := s.uniform(minWidth, maxWidth)
 	level := s.uniform(minInk, 1)
 	c := newCanvas()
-	paper := make(line, 0, 64)
 	for _, stroke := range strokes {
-		paper = paper[:0]
-		for _, q := range stroke {
-			paper = append(paper, p.onPaper(q))
-		}
-		c.stroke(paper, width/2+0.5)
+		c.stroke(onto(stroke, p), width/2+0.5)
 	}
 	for i := range dst {
 		v := mul(level, c.ink(i, width)) + s.normal(grainDepth)

@@ -1,7 +1,6 @@
 package drawn
 
 import (
-	"fmt"
 	"math"
 
 	"github.com/dploda/dploda/dataset"
@@ -12,11 +11,7 @@ import (
 // classes in turn: a ground, clutter of all sizes (the dead leaves model), a subject, and a
 // camera's blur and grain. A class fixes colours, textures, kinds of shapes and the subject's layout.
 func Scenes(seed uint64, classes, n int, f Format) *dataset.Memory {
-	names := make([]string, classes)
-	for i := range names {
-		names[i] = fmt.Sprintf("scene-%d", i)
-	}
-	return f.draw(names, n, sceneDomain, seed, func(p *sheet, class int) {
+	return f.draw(numbered("scene", classes), n, sceneDomain, seed, func(p *sheet, class int) {
 		s := newScene(p, newStream(sceneDomain, styleDomain, seed, uint64(class)))
 		s.paintGround()
 		s.paintClutter()
