@@ -19,7 +19,7 @@ from torch.nn import functional as F
 from from_guide import Guide
 
 
-def logits(weights, images, guide=None):
+def logits(weights, images, guide=None, contrast=False):
     """The classes' scores of images, which are bytes as N x channels x height x width."""
 
     def convolve(name, x, **geometry):
@@ -31,6 +31,11 @@ def logits(weights, images, guide=None):
     x = images.float() / 127.5 - 1
     if guide:
         return guide.classify(x)
+    if contrast:
+        x = torch.cat([x, 3 * (x - F.avg_pool2d(x, 17, 1, 8))], 1)
+    if "patches.weight" in weights:  # images of more than 64 pixels a side
+        stride = weights["patches.weight"].shape[-1] // 2
+        x = F.relu(convolve("patches", F.pad(x, [stride // 2, stride - stride // 2] * 2), stride=stride))
     if "dense.weight" in weights:  # the direct CNN
         x = convolve("conv2", activate("norm1", F.max_pool2d(convolve("conv1", x, stride=2, padding=3), 2)))
         while min(x.shape[2:]) > 5:
@@ -46,12 +51,11 @@ def main():
     if len(sys.argv) != 3:
         sys.exit(__doc__)
     weights, data = load_file(sys.argv[1]), np.load(sys.argv[2])
-    if "patches.weight" in weights:
-        sys.exit("this classifier takes images of more than 64 pixels a side, through a stem that this example lacks")
     with safe_open(sys.argv[1], framework="pt") as f:
         guide = Guide(weights, json.loads(f.metadata()["dploda.settings"])) if "dploda.guide" in f.metadata() else None
+        contrast = f.metadata().get("network") == "cnn-contrast"
     images = torch.from_numpy(data["arr_0"]).permute(0, 3, 1, 2)
-    predicted = torch.cat([logits(weights, some, guide).argmax(1) for some in images.split(32)])
+    predicted = torch.cat([logits(weights, some, guide, contrast).argmax(1) for some in images.split(32)])
     print(f"accuracy {(predicted.numpy() == data['arr_1']).mean():.4f}")
 
 

@@ -156,7 +156,7 @@ type AdaptiveClip struct {
 // Evaluate configures the classifiers that are trained on synthetic images.
 type Evaluate struct {
 	// Classifiers lists the networks to train on the synthetic images. The first gives the main accuracy and scores the
-	// baselines. An empty list trains none.
+	// baselines. An empty list trains none. The tuned value is cnn-contrast for images with a side above 64 pixels, and else cnn.
 	Classifiers []string `yaml:"classifiers"`
 	// Epochs is the number of passes over the synthetic images.
 	Epochs int `yaml:"epochs"`
@@ -190,10 +190,11 @@ type Evaluate struct {
 
 // The values of evaluate.classifiers and of evaluate.choose.
 const (
-	ClassifierCNN = "cnn"
-	ClassifierWRN = "wrn-16-4"
-	ChooseBest    = "best"
-	ChooseLast    = "last"
+	ClassifierCNN         = "cnn"
+	ClassifierContrastCNN = "cnn-contrast"
+	ClassifierWRN         = "wrn-16-4"
+	ChooseBest            = "best"
+	ChooseLast            = "last"
 )
 
 // Workers says how the work is done; it does not change what comes out.
@@ -403,7 +404,7 @@ func checkTimeRange(c *checker, key string, r []float64) {
 
 func (e Evaluate) check(c *checker) {
 	for i, name := range e.Classifiers {
-		c.oneOf("evaluate.classifiers", name, ClassifierCNN, ClassifierWRN)
+		c.oneOf("evaluate.classifiers", name, ClassifierCNN, ClassifierContrastCNN, ClassifierWRN)
 		c.require("evaluate.classifiers", !slices.Contains(e.Classifiers[:i], name), "names %s twice", name)
 	}
 	c.require("evaluate.hold_out", e.HoldOut >= 0 && e.HoldOut <= 0.5, "must lie from 0 to 0.5, not %v", e.HoldOut)

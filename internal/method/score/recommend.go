@@ -25,7 +25,8 @@ const (
 // proposal, whose config has no section sites yet.
 func Recommended(r *phase.Run, testUnits int, grouped, joint bool) *config.Score {
 	classDim, _ := layout(r)
-	network := classifier.Spec{Network: classifier.CNN, Shape: r.Base.Codec().Image, Classes: len(r.Classes)}
+	image := r.Base.Codec().Image
+	network := classifier.Spec{Network: classifier.Default(image), Shape: image, Classes: len(r.Classes)}
 	if size, err := network.Parameters(); classDim > 0 && (err != nil || size > maxParameters) || r.Spec.Data.Public {
 		return nil
 	}

@@ -24,7 +24,7 @@ type Classifier struct {
 }
 
 func newClassifier(dev device.Device, n *net, threads int) (*Classifier, error) {
-	exe, err := dev.Compile(n.forward)
+	exe, err := n.compile(dev, n.forward)
 	if err != nil {
 		return nil, err
 	}

@@ -42,7 +42,7 @@ func (s Spec) Encode(weights []float32) ([]byte, error) {
 		return nil, fmt.Errorf("classifier %s has %d weights, not %d", s.Network, n.gradient.Trainable(), len(weights))
 	}
 	var tensors []safetensors.Tensor
-	for _, p := range n.gradient.Params() {
+	for _, p := range n.trained() {
 		tensors = append(tensors, safetensors.Tensor{Name: p.Name, Dims: p.Dims, Data: weights[p.Offset : p.Offset+p.Len()]})
 	}
 	return safetensors.Encode(tensors, map[string]string{"format": fileFormat, "network": string(s.Network)})
@@ -74,7 +74,7 @@ func (s Spec) Open(file []byte, dev device.Device, threads int) (*Classifier, er
 		return nil, fmt.Errorf("it is no %s in the format %q", s.Network, fileFormat)
 	}
 	weights := make([]float32, n.gradient.Trainable())
-	for _, p := range n.gradient.Params() {
+	for _, p := range n.trained() {
 		i := slices.IndexFunc(tensors, func(t safetensors.Tensor) bool { return t.Name == p.Name })
 		if i < 0 || !slices.Equal(tensors[i].Dims, p.Dims) || len(tensors[i].Data) != p.Len() {
 			return nil, fmt.Errorf("it has no tensor %s of the dimensions %v", p.Name, p.Dims)

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/dploda/dploda/internal/device"
@@ -24,18 +25,30 @@ const (
 	// layer over all that is left. For 28x28 grey images and 10 classes it has
 	// 104,202 parameters and 6 million multiply-adds.
 	CNN Network = "cnn"
+	// ContrastCNN is CNN on an image and its local contrast: see contrast.go.
+	ContrastCNN Network = "cnn-contrast"
 	// WRN is WRN-16-4 with group normalisation: see wrn.go.
 	WRN Network = "wrn-16-4"
 )
 
+// Default returns the network for images of a shape.
+func Default(shape device.Shape) Network {
+	if max(shape.H, shape.W) > plainSide {
+		return ContrastCNN
+	}
+	return CNN
+}
+
 // Networks are those that Train trains.
-var Networks = []Network{CNN, WRN}
+var Networks = []Network{CNN, ContrastCNN, WRN}
 
 // Describe is the network in words.
 func (n Network) Describe() string {
 	switch n {
 	case WRN:
 		return "WRN-16-4 with group normalisation"
+	case ContrastCNN:
+		return "CNN (32-64-128) with local contrast"
 	case Tanh:
 		return "tanh CNN with group normalisation"
 	}
@@ -75,7 +88,7 @@ type net struct {
 // apart, if it cannot.
 func Check(network Network, shape device.Shape, classes int) error {
 	switch {
-	case network != CNN && network != WRN && network != Tanh:
+	case network != Tanh && !slices.Contains(Networks, network):
 		return fmt.Errorf("there is no classifier %q; known are %s", network, list(Networks))
 	case shape.H < minSide || shape.W < minSide || shape.H > maxSide || shape.W > maxSide || shape.C < 1:
 		return fmt.Errorf("the classifier takes images with sides of %d to %d pixels, not %dx%d of %d channels", minSide, maxSide, shape.H, shape.W, shape.C)
@@ -90,7 +103,7 @@ func list(networks []Network) string {
 	for i, n := range networks {
 		names[i] = string(n)
 	}
-	return strings.Join(names, " and ")
+	return strings.Join(names, ", ")
 }
 
 func newNet(network Network, shape device.Shape, classes int) (*net, error) {
@@ -109,6 +122,15 @@ func newNet(network Network, shape device.Shape, classes int) (*net, error) {
 	return n, err
 }
 
+// compile puts one of the network's op lists on a device, with the weights that are not trained.
+func (n *net) compile(dev device.Device, list *device.OpList) (device.Executable, error) {
+	exe, err := dev.Compile(list)
+	if err != nil || n.network != ContrastCNN {
+		return exe, err
+	}
+	return exe, setBoxFilter(exe, n.shape.C)
+}
+
 // image is the input that setImage sets.
 func (n *net) image(b *device.Builder) device.Value {
 	return b.WarpedInput(imageInput, n.shape, b.Input(warpInput, device.Shape{C: 4, H: 1, W: 1}))
@@ -124,6 +146,9 @@ func (n *net) loss(b *device.Builder, image device.Value) device.Value {
 }
 
 func (n *net) layers(b *device.Builder, image device.Value) device.Value {
+	if n.network == ContrastCNN {
+		image = withContrast(b, image)
+	}
 	x := stem(b, image)
 	switch n.network {
 	case WRN:
@@ -164,11 +189,16 @@ func convolutions(b *device.Builder, x device.Value) device.Value {
 	return x
 }
 
+// trained returns the parameters that training changes.
+func (n *net) trained() []device.Param {
+	return slices.DeleteFunc(slices.Clone(n.gradient.Params()), func(p device.Param) bool { return !p.Trainable })
+}
+
 // initial returns the parameters before the first step.
 func (n *net) initial(d *draws.Draws) []float32 {
 	flat := make([]float32, n.gradient.Trainable())
 	fanIn := 1
-	for i, p := range n.gradient.Params() {
+	for i, p := range n.trained() {
 		values := flat[p.Offset : p.Offset+p.Len()]
 		if len(p.Dims) > 1 { // a weight; its bias follows it and has the same fan-in
 			fanIn = p.Len() / p.Dims[0]

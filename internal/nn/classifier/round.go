@@ -35,7 +35,7 @@ const (
 )
 
 func (t *trainer) replicated() bool {
-	return t.c.Replicas > 1 && t.c.Network == CNN && t.c.Epochs*t.perEpoch >= leastSteps
+	return t.c.Replicas > 1 && t.c.Network != WRN && t.c.Epochs*t.perEpoch >= leastSteps
 }
 
 // nextRound returns the size of the next round, which never crosses the end of an epoch.

@@ -161,7 +161,7 @@ func newStepper(dev device.Device, spec Spec, threads int) (*stepper, error) {
 		return nil, err
 	}
 	s := &stepper{weights: make([]float32, n.gradient.Trainable())}
-	if s.exe, err = dev.Compile(n.gradient); err != nil {
+	if s.exe, err = n.compile(dev, n.gradient); err != nil {
 		return nil, err
 	}
 	if s.runner, err = batch.New(s.exe, dev, threads); err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/dploda/dploda/internal/method/mixture"
 	"github.com/dploda/dploda/internal/method/mixture/latent"
 	"github.com/dploda/dploda/internal/method/score"
+	"github.com/dploda/dploda/internal/nn/classifier"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/model/pretrained"
@@ -40,6 +41,7 @@ func recommend(r *phase.Run, grouped bool) error {
 	a.Kind, a.Rank, a.Alpha, a.Targets = "loda", 4, 4, []string{"conv"}
 	f.Copies, f.Clip, f.Beta1, f.TimePower = 1, 1e-3, 0.8, 1.25
 	e := &s.Evaluate
+	e.Classifiers = []string{string(classifier.Default(r.Base.Codec().Image))}
 	e.Epochs = 8
 	e.Batch = 32
 	e.LearningRate = 2e-3

@@ -143,7 +143,7 @@ func hours(r *runplan.Plan, rates *Rates, on machines) *Hours {
 	lanes := choice.Current().Lanes()
 	for network, images := range w.Classifiers {
 		useful := min(oneMachine, (r.Spec.Evaluate.Batch+lanes-1)/lanes)
-		if network == config.ClassifierCNN {
+		if network != config.ClassifierWRN {
 			useful = min(on.cores, useful*r.Spec.Evaluate.Replicas)
 		}
 		h.Evaluate += float64(images) / perCore(rates.Classifiers[network], max(1, useful))
