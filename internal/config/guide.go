@@ -15,8 +15,10 @@ type Guide struct {
 	Encoder string `yaml:"encoder,omitempty"`
 	// EncoderSteps is how many steps of steering each image takes with the encoder. They cost time but no privacy. The tuned value is 48, and 0 means 24.
 	EncoderSteps int `yaml:"encoder_steps"`
-	// FastSteering lets processors steer with the encoder in 8-bit integers, which saves about a third of the time. The private phases are the same.
+	// FastSteering lets processors steer with the encoder in 8-bit integers, which saves about a third of the time.
 	FastSteering bool `yaml:"fast_steering"`
+	// FastEncoding lets processors encode the private images in 8-bit integers too, in about a third of the time. The guarantee is the same.
+	FastEncoding bool `yaml:"fast_encoding,omitempty"`
 }
 
 // The formats of a guide and of a mixture (docs/compatibility.md).
@@ -47,6 +49,7 @@ func (r *RunSpec) checkGuide(c *checker) {
 	c.within("guide.encoder_steps", g.EncoderSteps, 0, 1000)
 	c.require("guide.encoder_steps", g.Encoder != "" || g.EncoderSteps == 0, "has no effect without guide.encoder")
 	c.require("guide.fast_steering", g.Encoder != "" || !g.FastSteering, "has no effect without guide.encoder")
+	c.require("guide.fast_encoding", g.Encoder != "" || !g.FastEncoding, "has no effect without guide.encoder")
 }
 
 func (r *RunSpec) checkThumbnailSize(c *checker) {

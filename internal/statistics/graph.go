@@ -15,7 +15,7 @@ type Graph struct {
 	*device.Builder
 	Image   device.Value
 	Encoder *vit.Model // the run's, or nil
-	// Steers says that the list moves synthetic images. Others may see private ones, and keep the device's arithmetic.
+	// Steers says that the list moves synthetic images. Others may see private ones, and have the encoder's arithmetic.
 	Steers   bool
 	Regional RegionalPass // nil unless the list steers regions too
 	set      []func(device.Executable) error

@@ -36,7 +36,7 @@ func (p *guide) cost(trainings []*training, pilot int) (f phase.Forecast) {
 		f.CacheBytes, deviceBytes = max(f.CacheBytes, p.run.CacheSize(entry)), deviceBytes+cost.DeviceBytes
 		work := phase.Work{Name: cost.Name, Images: int(p.passes(t, cost)), PerSample: int(cost.Steering), Step: p.run.Timed(t.kind, p.settings.image())}
 		work.Images += pilot * (pilotVariations + work.PerSample) // at most
-		if t.Int8 {                                               // steering has a rate of its own
+		if t.Int8 && !p.run.Encoder.Int8 {                        // steering has a rate of its own
 			f.Work = append(f.Work, phase.Work{Name: work.Name, Images: work.Images, Step: work.Step})
 			work = phase.Work{Name: work.Name + " in 8 bits", PerSample: work.PerSample, Step: p.run.Timed(asInSteering{t.kind}, p.settings.image())}
 		}

@@ -32,6 +32,8 @@ type Model struct {
 	Layers int
 	Width  int // features of a token
 	Patch  int // pixels of a patch's side
+	// Int8 is the first value of Network.Int8.
+	Int8 bool
 
 	config    config
 	embedding linear    // of a patch [colour][row][column] in [-1, 1]

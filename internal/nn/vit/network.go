@@ -33,7 +33,7 @@ const prefix = "vit."
 
 // On begins the model's part of an op list. Its parameters are frozen, and declared as they are needed.
 func (m *Model) On(b *device.Builder) *Network {
-	return &Network{model: m, b: b, ids: map[string]device.ParamID{}, values: map[string][]float32{}, row: b.Index(prefix+"row", 1)}
+	return &Network{Int8: m.Int8, model: m, b: b, ids: map[string]device.ParamID{}, values: map[string][]float32{}, row: b.Index(prefix+"row", 1)}
 }
 
 // SetParams gives the model's parameters to the compiled list.

@@ -93,6 +93,7 @@ func withEncoder(r *phase.Run, encoder string) error {
 		m.Blobs = min(image.H, image.W) >= minBlobSide
 	}
 	g.FastSteering = true
+	g.FastEncoding = true
 	// The refinement's gain is measured only without the encoder.
 	r.Spec.Sample.RefineNoise = 0
 	r.Spec.Sample.SteerAgain = false

@@ -13,7 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/statistics/statisticstest"
 )
 
-func TestInt8ChangesSteeringAlone(t *testing.T) {
+func TestSteeringAndEncodingEachChooseTheirArithmetic(t *testing.T) {
 	encoder, shape := vit.Random(1), device.Shape{C: 3, H: 24, W: 32}
 	image := statisticstest.Images(shape, 1)[0]
 	steered := func(inInt8 bool) []float32 {
@@ -37,6 +37,13 @@ func TestInt8ChangesSteeringAlone(t *testing.T) {
 		t.Error("the statistics of a private image are not those of float32")
 	}
 	got := steered(true)
+	encoder.Int8 = true
+	if !slices.Equal(statisticstest.Extract(t, New(NewSettings(encoder, shape)), shape, encoder, image)[0], got) {
+		t.Error("an encoder in 8 bits does not give a private image the statistics that steering sees")
+	}
+	if !slices.Equal(steered(false), want) {
+		t.Error("an encoder in 8 bits changes steering in float32")
+	}
 	if linalg.AddScaled(got, -1, want); !(linalg.Norm(got) > 0 && linalg.Norm(got) < 0.1*linalg.Norm(want)) {
 		t.Errorf("steering is off by %v of float32's features", linalg.Norm(got)/linalg.Norm(want))
 	}

@@ -56,7 +56,10 @@ func (k *Kind) Encode(g *statistics.Graph) (device.Value, *vit.Network) {
 		return g.Image, nil
 	}
 	net := g.Network()
-	net.Damping, net.Int8 = s.Damping, s.Int8 && g.Steers
+	net.Damping = s.Damping
+	if g.Steers {
+		net.Int8 = s.Int8
+	}
 	features, err := net.Features(g.Cropped(s.Size[0], s.Size[1]), s.Layers)
 	if g.Fail(err); err != nil {
 		return g.Image, nil

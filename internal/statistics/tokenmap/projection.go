@@ -102,7 +102,7 @@ var last struct {
 func wholeProjection(s Shape, encoder *vit.Model, image device.Shape) (*Projection, error) {
 	last.Lock()
 	defer last.Unlock()
-	key := fmt.Sprint(s, encoder.Hash, encoder.Settings(), image)
+	key := fmt.Sprint(s, encoder.Hash, encoder.Settings(), encoder.Int8, image)
 	if key == last.key {
 		return last.projection, nil
 	}
