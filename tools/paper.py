@@ -40,7 +40,7 @@ def cells() -> Iterator[tuple[str, Cell]]:
     for name in SHAPES:
         yield f"{name}-real", Cell(name, "real", sizes=curve)
     for epsilon in (10, 1):
-        yield f"cifar10-epsilon{epsilon}-encoder", Cell("cifar10", "encoder", epsilon, curve[:2])
+        yield f"cifar10-epsilon{epsilon}-encoder", Cell("cifar10", "encoder", epsilon, curve if epsilon == 10 else curve[:2])
     for collection, epsilon in itertools.product(("mnist", "mnist-tenth", "cifar10", "cifar10-tenth"), (10, 1)):
         stem = f"{collection}-epsilon{epsilon}"
         sizes = {"mnist-epsilon10": curve, "mnist-epsilon1": curve[2:], "cifar10-epsilon10": curve}.get(stem, (FEW,))

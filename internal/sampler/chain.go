@@ -98,9 +98,10 @@ type Steerer interface {
 	Compile(*Generator) (Steering, error)
 }
 
-// A Painter adds something to the images of a cohort at their full size: before they are steered there, so that steering
-// draws no second one, and again afterwards. Goroutines call it at once.
+// A Painter adds a finding to the finished images of a cohort, which steering would only deform. Goroutines call it at once.
 type Painter interface {
+	// Paints reports whether a class has a finding.
+	Paints(class int) bool
 	Paint(Cohort)
 }
 
@@ -123,7 +124,6 @@ type Cohort struct {
 	Random     *draws.Stream
 	Targets    map[string][][]float32 // by the name of a Targeter's block, of each image
 	Attributes []attributes.Row       // of each image
-	Painter    Painter                // nil if there is none
 	// With an Annotator, these are each image's index, its regions, and the encoder's crop of it in the step under way.
 	Indices     []int
 	Annotations []regions.Annotation

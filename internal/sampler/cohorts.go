@@ -95,7 +95,6 @@ func (c *Compiled) newCohort(requests []diffusion.Request, images [][]float32) C
 			cohort.Indices, cohort.Annotations = append(cohort.Indices, int(r.Index)), append(cohort.Annotations, a.Annotation(c.Generator, int(r.Index)))
 		}
 	}
-	cohort.Painter, _ = First[Painter](c.Generator)
 	if t, ok := First[Targeter](c.Generator); ok {
 		cohort.Targets = map[string][][]float32{}
 		for i := range requests {
@@ -105,15 +104,6 @@ func (c *Compiled) newCohort(requests []diffusion.Request, images [][]float32) C
 		}
 	}
 	return cohort
-}
-
-// Paint lets the cohorts' Painter change their images, which must have the full size.
-func Paint(cohorts []Cohort) {
-	for _, c := range cohorts {
-		if c.Painter != nil {
-			c.Painter.Paint(c)
-		}
-	}
 }
 
 // steer draws whole cohorts, whose members follow each other. It calls out from several goroutines.
@@ -166,7 +156,11 @@ func (c *Compiled) steer(ctx context.Context, members []int, out Sink) error {
 			if err := c.steering.Enlarge(ctx, cohorts); err != nil {
 				return err
 			}
-			Paint(cohorts)
+			if painter, ok := First[Painter](c.Generator); ok {
+				for _, cohort := range cohorts {
+					painter.Paint(cohort)
+				}
+			}
 		}
 		var pixels []uint8
 		for j := range len(cohorts) * size {

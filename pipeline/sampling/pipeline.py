@@ -39,7 +39,7 @@ DOCUMENTS = "README.md", "privacy.json", "PRIVACY.md"
 #   prepare(starts): what changes the images from which denoise starts;
 #   finish(images, refine): what changes the network's images, and may enlarge them;
 #   refine(predict, like, images): the network's step within finish, on a grid of the shape and type of like;
-#   paint(images): what changes images of the full size, within finish and after it.
+#   paint(images): what adds a finding to the finished images, and painted: whether it does, for each class.
 LINKS: dict[str, Callable[..., None]] = {}
 
 
@@ -191,7 +191,7 @@ class DplodaPipeline(DiffusionPipeline):
             classes=rows, attributes=table.attributes, randn=randn, steps=num_inference_steps, scheduler=self.scheduler,
             device=device, grey=self.config.grey, latent=self.vae is not None, condition=prototypes, denoise=None, targets=None,
             prepare=lambda starts: starts, finish=lambda images, _: images, refine=lambda _predict, _like, images: images,
-            paint=lambda images: images,
+            paint=lambda images: images, painted=None,
         )
         for file, apply in LINKS.items():
             if file != LABELS:

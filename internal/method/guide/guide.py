@@ -380,7 +380,7 @@ class Guide(Model):
         return self.steer(starts, classes, self.steering["prepare"]).to(starts)
 
     def finish(self, images: Tensor, classes: Tensor, randn: Callable[..., Tensor], refine: Callable[[Tensor], Tensor] = lambda x: x,
-               targets: Tensor | None = None, steer_again: bool = False, paint: Callable[[Tensor], Tensor] = lambda x: x) -> Tensor:
+               targets: Tensor | None = None, steer_again: bool = False) -> Tensor:
         """Steers what the network drew, lets it refine that, and enlarges thumbnails."""
         images = refine(self.steer(images, classes, self.steering["finish"]))
         if steer_again:
@@ -388,15 +388,17 @@ class Guide(Model):
         if self.thumbnail > 0:
             grain = self.steering["grain"] * randn(len(images), 1, *self.sizes[0]).to(images)
             images = F.interpolate(images, self.sizes[0], mode="bicubic", antialias=True) + grain
-            images = self.steer(paint(images), classes, self.steering["enlarge"])
+            images = self.steer(images, classes, self.steering["enlarge"])
         return self.steer(images, classes, self.encoder.steering["pass"], randn, targets) if self.encoder else images
 
 
 @torch.inference_mode(False)
 def link(job: Any, tensors: dict[str, Tensor], settings: dict[str, Any]) -> None:
     """Makes an exported pipeline steer its cohorts. The tensors are cloned, since autograd refuses those loaded in inference mode."""
+    if job.painted is not None:  # the classifier would draw the finding again
+        tensors = tensors | {name: tensor * ~job.painted for name, tensor in tensors.items() if name.endswith("known")}
     guide = Guide({name: tensor.clone() for name, tensor in tensors.items()}, settings["guide"], job.device, settings.get("encoder", ""),
                   settings.get("encoder_settings", ""))
     guide.attributes = job.attributes
     job.prepare = lambda starts: guide.prepare(starts, job.classes)
-    job.finish = lambda images, refine: guide.finish(images, job.classes, job.randn, refine, job.targets, settings["steer_again"], job.paint)
+    job.finish = lambda images, refine: guide.finish(images, job.classes, job.randn, refine, job.targets, settings["steer_again"])

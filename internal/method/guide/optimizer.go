@@ -34,7 +34,8 @@ type optimizer struct {
 type term struct {
 	*model
 	statistics.Objective
-	length int // of its statistics at the pass's shape
+	length     int       // of its statistics at the pass's shape
+	classified []float32 // 1 for a class whose images the classifier steers, else 0
 }
 
 func (r *release) newOptimizer(gen *sampler.Generator, p pass) (_ *optimizer, err error) {
@@ -49,7 +50,7 @@ func (r *release) newOptimizer(gen *sampler.Generator, p pass) (_ *optimizer, er
 	}
 	plane := device.Shape{C: 1, H: p.shape.H, W: p.shape.W}
 	for _, m := range p.models {
-		t := term{model: m}
+		t := term{model: m, classified: unpainted(gen, m.known)}
 		gradient := m.kind.Gradient(g, func(values device.Value) device.Value {
 			t.length = g.Shape(values).Len()
 			t.Objective = m.kind.Objective(p.Pass, m.gains, m.dim-t.length)
@@ -78,6 +79,19 @@ func (r *release) newOptimizer(gen *sampler.Generator, p pass) (_ *optimizer, er
 	return o, err
 }
 
+// unpainted returns the known classes that get no painted finding. In the others, the classifier would draw a second one.
+func unpainted(g *sampler.Generator, known []float32) []float32 {
+	known = slices.Clone(known)
+	if painter, ok := sampler.First[sampler.Painter](g); ok {
+		for class := range known {
+			if painter.Paints(class) {
+				known[class] = 0
+			}
+		}
+	}
+	return known
+}
+
 func (t term) matching(g *statistics.Graph, cohort int) device.Matching {
 	vector := func(name string, values []float32) device.ParamID {
 		return g.Constant(t.name(name), values, len(values))
@@ -85,7 +99,7 @@ func (t term) matching(g *statistics.Graph, cohort int) device.Matching {
 	return device.Matching{
 		Cohort: cohort, Classifier: t.Objective.Classifier, Temperature: t.Temperature, Skews: t.Skews,
 		Centre: vector("centre", t.centre), Gains: vector("gains", t.gains), Metric: vector("metric", t.Metric),
-		Pooled: vector("pooled", t.Pooled), Relevance: vector("relevance", t.Relevance), Known: vector("known", t.known),
+		Pooled: vector("pooled", t.Pooled), Relevance: vector("relevance", t.Relevance), Known: vector("known", t.classified),
 		Means:   g.Constant(t.name("means"), t.means, len(t.means)/t.dim, t.dim),
 		Weights: g.Constant(t.name("weights"), t.Weights, t.classes, logistic.Inputs(t.dim)),
 	}

@@ -157,7 +157,6 @@ func (s *steering) Enlarge(ctx context.Context, cohorts []sampler.Cohort) error 
 		}
 		s.paint(cohorts)
 	}
-	sampler.Paint(cohorts)
 	return s.run(ctx, enlarge, cohorts)
 }
 

@@ -51,8 +51,11 @@ func (m *model) drawBlob(x sample, class int, random *draws.Stream) bool {
 	return ok
 }
 
-// paint gives a cohort's images of the full size the blobs that were drawn with their starts.
-func (m *model) paint(c sampler.Cohort) {
+// Paints implements sampler.Painter.
+func (m *model) Paints(class int) bool { return m.blobs.Has(class) }
+
+// Paint implements sampler.Painter. It adds the blobs that were drawn with the images' starts.
+func (m *model) Paint(c sampler.Cohort) {
 	for i, b := range c.Targets[blobName] {
 		m.blobs.Paint(c.Images[i], c.Class, blob.Blob{Y: b[0], X: b[1], Radius: b[2], Contrast: b[3]})
 	}

@@ -59,21 +59,17 @@ func TestABlobIsPaintedOnlyWhereItTellsAClassAndMoves(t *testing.T) {
 	for i := range 60 {
 		class := i % 3
 		b := m.draw(class, i/3, nil, phasetest.Random(i))[blobName]
-		if (b != nil) != (class == 1) {
+		if (b != nil) != (class == 1) || m.Paints(class) != (class == 1) {
 			t.Fatalf("class %d has the blob %v", class, b)
 		}
 		if b == nil {
 			continue
 		}
 		c := sampler.Cohort{Class: class, Images: [][]float32{make([]float32, wide.Len())}, Targets: map[string][][]float32{blobName: {b}}}
-		m.paint(c)
-		once := slices.Clone(c.Images[0])
-		red, green := once[:wide.H*wide.W], once[wide.H*wide.W:][:wide.H*wide.W]
+		m.Paint(c)
+		red, green := c.Images[0][:wide.H*wide.W], c.Images[0][wide.H*wide.W:][:wide.H*wide.W]
 		if area := linalg.Sum(red) / slices.Max(red); b[0] > 13 || area < 18 || area > 50 || linalg.Abs(slices.Max(red)-0.4) > 0.15 || linalg.Abs(slices.Min(green)+0.4) > 0.15 {
 			t.Errorf("the blob %v covers %v pixels, with red %v and green %v", b, area, slices.Max(red), slices.Min(green))
-		}
-		if m.paint(c); linalg.Norm(linalg.Combine(slices.Concat(once, c.Images[0]), []float32{1, -1})) > 1e-3 {
-			t.Error("a blob that was there already was painted again")
 		}
 		columns = append(columns, b[1])
 	}

@@ -27,7 +27,7 @@ type Source struct {
 	// Targets, unless nil, draws the blocks that go with that image, given an equal stream.
 	Targets func(class, ordinal int, row attributes.Row, random *draws.Stream) map[string][]float32
 	// Painter, unless nil, changes images of the shape Painted.
-	Painter func(sampler.Cohort)
+	Painter sampler.Painter
 	Painted [3]int
 }
 
@@ -41,7 +41,7 @@ func read(content []byte) (Source, error) {
 		s.Targets = m.draw
 	}
 	if m.hasBlobs() {
-		s.Painter, s.Painted = m.paint, m.Blobs
+		s.Painter, s.Painted = m, m.Blobs
 	}
 	return s, nil
 }
@@ -92,10 +92,13 @@ func (l link) Target(c *sampler.Compiled, r *diffusion.Request, random *draws.Dr
 	return l.Targets(r.Class, c.Ordinal(int(r.Index)), c.Attributes(int(r.Index)), random.Stream(r.Index, 0, draws.Mixture))
 }
 
+// Paints implements sampler.Painter.
+func (l link) Paints(class int) bool { return l.Painter != nil && l.Painter.Paints(class) }
+
 // Paint implements sampler.Painter.
 func (l link) Paint(c sampler.Cohort) {
 	if l.Painter != nil {
-		l.Painter(c)
+		l.Painter.Paint(c)
 	}
 }
 

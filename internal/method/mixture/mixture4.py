@@ -89,16 +89,14 @@ def draw_blobs(values: Tensor, size: Sequence[int], randn: Callable[..., Tensor]
 
 
 def paint(images: Tensor, values: Tensor, blobs: Tensor) -> Tensor:
-    """Adds as much of each class's patch as gives its blob the contrast, beside what is there already."""
+    """Adds each class's patch at its blob's place, size and contrast."""
     painted, (channels, height, width) = images.to("cpu", torch.float32, copy=True), images.shape[1:]
     for image, patch, (row, column, radius, contrast) in zip(painted, values[:, : -PLACES * PLACES - 4], blobs, strict=True):
         if row.isfinite():
             grid = torch.stack(torch.meshgrid(torch.arange(width) - column, torch.arange(height) - row, indexing="xy"), 2) / (REACH * radius)
             inside = grid.abs().amax(2) < 1
             p = F.grid_sample(patch.reshape(1, channels, PATCH, PATCH), grid[None], align_corners=True)[0][:, inside]
-            centred = p - p.mean(1, keepdim=True)
-            present = (image[:, inside] * centred).sum() / (p * centred).sum().clamp(min=1e-12)
-            image[:, inside] = (image[:, inside] + (contrast - present.clamp(0, contrast)) * p).clamp(-1, 1)
+            image[:, inside] = (image[:, inside] + contrast * p).clamp(-1, 1)
     return painted.to(images)
 
 
@@ -209,7 +207,8 @@ def link(job: Any, mixture: dict[str, Tensor], settings: dict[str, Any]) -> None
     if "blobs" in mixture:
         values = mixture["blobs"][job.classes]
         blobs = draw_blobs(values, settings["painted"], job.randn)
-        mixture = mixture | {"findings": mixture["findings"] * ~mixture["blobs"].any(1, keepdim=True)}  # both would draw it twice
+        job.painted = mixture["blobs"].any(1)
+        mixture = mixture | {"findings": mixture["findings"] * ~job.painted[:, None]}  # both would draw it twice
         job.paint = lambda images: paint(images, values, blobs)
     start, first, job.targets = draw(mixture, settings["shape"], job.classes, job.randn, alpha_bar, settings["noise"], settings["end"], job.grey, job.attributes)
     strength = settings["refine_noise"]

@@ -2,7 +2,6 @@ package blob
 
 import (
 	"math"
-	"slices"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/nn/draws"
@@ -36,12 +35,18 @@ func (m Model) split(values []float32) (patch, places, moments []float32) {
 	return values[:n], values[n:][:grid*grid], values[n+grid*grid:][:4]
 }
 
+// Has reports whether a class has a blob.
+func (m Model) Has(class int) bool {
+	_, places, _ := m.split(m.of(class))
+	return linalg.Sum(places) > 0
+}
+
 // Draw returns a blob of a class, if the class has one.
 func (m Model) Draw(class int, random *draws.Stream) (b Blob, ok bool) {
-	_, places, moments := m.split(m.of(class))
-	if linalg.Sum(places) <= 0 {
+	if !m.Has(class) {
 		return b, false
 	}
+	_, places, moments := m.split(m.of(class))
 	cell := 0
 	for u := float32(random.Float64()); cell < len(places)-1 && u >= places[cell]; cell++ {
 		u -= places[cell]
@@ -56,33 +61,17 @@ func (m Model) Draw(class int, random *draws.Stream) (b Blob, ok bool) {
 	return Blob{Y: within(cell/grid, m.Image.H), X: within(cell%grid, m.Image.W), Radius: uniform(moments[0], moments[1]), Contrast: uniform(moments[2], moments[3])}, true
 }
 
-// Paint adds a multiple of a class's patch p to an image x, so that the blob has its contrast whatever is there already:
-//
-//	x += (contrast − a)·p,  a = ⟨x, p − p̄⟩ / ⟨p, p − p̄⟩ over the patch, and at least 0.
+// Paint adds a class's patch to an image, at the blob's place, size and contrast.
 func (m Model) Paint(image []float32, class int, b Blob) {
 	patch, _, _ := m.split(m.of(class))
-	var at []int
-	var p, centred, x []float32
-	for c, plane := range slices.Collect(slices.Chunk(patch, side*side)) {
-		first := len(p)
-		for i := range m.Image.H * m.Image.W {
-			y, x := (float32(i/m.Image.W)-b.Y)/(reach*b.Radius), (float32(i%m.Image.W)-b.X)/(reach*b.Radius)
-			if max(y, -y, x, -x) < 1 {
-				at, p = append(at, c*m.Image.H*m.Image.W+i), append(p, bilinear(plane, side, side, float32((y+1)*(side/2)), float32((x+1)*(side/2))))
-			}
+	area := m.Image.H * m.Image.W
+	for i := range image {
+		y := (float32(i%area/m.Image.W) - b.Y) / (reach * b.Radius)
+		x := (float32(i%m.Image.W) - b.X) / (reach * b.Radius)
+		if max(y, -y, x, -x) < 1 {
+			v := bilinear(patch[i/area*side*side:], side, side, float32((y+1)*(side/2)), float32((x+1)*(side/2)))
+			image[i] = min(max(image[i]+float32(b.Contrast*v), -1), 1)
 		}
-		mean := linalg.Sum(p[first:]) / float32(len(p)-first)
-		for _, v := range p[first:] {
-			centred = append(centred, v-mean)
-		}
-	}
-	for _, i := range at {
-		x = append(x, image[i])
-	}
-	present := linalg.Inner(x, centred) / max(linalg.Inner(p, centred), 1e-12)
-	missing := b.Contrast - min(max(present, 0), b.Contrast)
-	for j, i := range at {
-		image[i] = min(max(image[i]+float32(missing*p[j]), -1), 1)
 	}
 }
 
