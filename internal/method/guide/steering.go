@@ -23,6 +23,7 @@ const (
 // A pass has its place in the sampling chain.
 type pass struct {
 	statistics.Pass
+	pace
 	hook   hook
 	shape  device.Shape
 	models []*model // that steer in it
@@ -34,12 +35,12 @@ func (r *release) passes() []pass {
 	fast := func(models []*model) []*model {
 		return slices.DeleteFunc(slices.Clone(models), func(m *model) bool { return m.Slow })
 	}
-	passes := []pass{{r.Steering.Prepare, prepare, r.thumbnail(), fast(r.models)}, {r.Steering.Finish, finish, r.thumbnail(), fast(r.models)}}
+	passes := []pass{{r.Steering.Prepare, pace{}, prepare, r.thumbnail(), fast(r.models)}, {r.Steering.Finish, pace{}, finish, r.thumbnail(), fast(r.models)}}
 	if r.enlarges() {
-		passes = append(passes, pass{r.Steering.Enlarge, enlarge, r.image(), fast(r.models)})
+		passes = append(passes, pass{r.Steering.Enlarge, pace{}, enlarge, r.image(), fast(r.models)})
 	}
 	for i, m := range r.models {
-		passes = append(passes, pass{m.kind.LastPass(), enlarge, r.image(), slices.Concat(r.models[:i+1], fast(r.models[i+1:]))})
+		passes = append(passes, pass{m.kind.LastPass(), r.Pace, enlarge, r.image(), slices.Concat(r.models[:i+1], fast(r.models[i+1:]))})
 	}
 	return slices.DeleteFunc(passes, func(p pass) bool { return p.Steps <= 0 })
 }
@@ -58,6 +59,12 @@ func (r *release) weighKinds(textures, encoder float32) {
 	trails := encoder > clearly*textures
 	if r.Steering.Enlarge = r.warmup; trails {
 		r.Steering.Enlarge = statistics.Pass{}
+	}
+	// Steps that suit sharp images leave ripples in smooth ones. An image has its class's detail only after the warm-up.
+	// Source: trials on the sets of tools/suite.py.
+	const perDetail = 3
+	if r.Pace.Gentle = r.enlarges(); r.enlarges() && !trails {
+		r.Pace.Detail = perDetail
 	}
 	if !slices.ContainsFunc(r.models, func(m *model) bool { return m.Targets }) {
 		return
