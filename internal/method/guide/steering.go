@@ -46,8 +46,12 @@ func (r *release) passes() []pass {
 }
 
 // warmup takes the place of Enlarge where an encoder's pass follows, which then finds sharp outlines.
-// Source: with this momentum, seven steps give the distance of twelve by tools/judge.py, on brain MRI and histology.
-var warmup = statistics.Pass{Steps: 7, Rate: 0.126, Momentum: 0.88, Peaks: 0.02}
+// Source: trials on the sets of tools/suite.py.
+var warmup = statistics.Pass{Steps: 12, Rate: 0.126, Momentum: 0.88, Peaks: 0.02}
+
+// perDetail limits the rate in smooth images, where steps that suit sharp ones leave ripples.
+// Source: trials on the sets of tools/suite.py.
+const perDetail = 3
 
 // weighKinds sets how strongly the textures steer beside an encoder, given the skill of each one's classifier. Textures
 // that tell the classes apart clearly worse would fix wrong outlines, so they lose their own pass. Unless images are
@@ -60,11 +64,12 @@ func (r *release) weighKinds(textures, encoder float32) {
 	if r.Steering.Enlarge = r.warmup; trails {
 		r.Steering.Enlarge = statistics.Pass{}
 	}
-	// Steps that suit sharp images leave ripples in smooth ones. An image has its class's detail only after the warm-up.
-	// Source: trials on the sets of tools/suite.py.
-	const perDetail = 3
-	if r.Pace.Gentle = r.enlarges(); r.enlarges() && !trails {
-		r.Pace.Detail = perDetail
+	if r.enlarges() {
+		r.Steering.Finish.Steps *= 2 // beside the encoder's steps, a thumbnail's cost little
+		r.Pace.Gentle = true
+		if !trails { // an image has its class's detail only after the warm-up
+			r.Pace.Detail = perDetail
+		}
 	}
 	if !slices.ContainsFunc(r.models, func(m *model) bool { return m.Targets }) {
 		return
