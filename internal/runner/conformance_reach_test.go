@@ -32,6 +32,7 @@ var mayBeUnreached = map[string]string{
 	"Start: a.KeepClasses(p.run.Base.Base)":  "copies public weights",
 	"Accumulate: clear(sum)":                 "wipes after an error",
 	"Record: p = p.Thumbnails()":             "only steering takes thumbnails",
+	"Encode: net.Int8 = s.Int8":              "only steering has an arithmetic of its own",
 	"Record: g.Steers = true":                "only a forecast times steering",
 	"Record: return n.Network.Record(g)":     "only a forecast times steering",
 	"Compile: return nil, g.err":             "passes an error on",
