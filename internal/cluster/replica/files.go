@@ -2,6 +2,7 @@ package replica
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -17,6 +18,8 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
+
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 const logFile = "raft.db"
@@ -78,6 +81,29 @@ func begun(path string) (ok bool, err error) {
 		return nil
 	})
 	return ok, err
+}
+
+// openLog opens the log in dir for writing. It makes a new one under another name first, since a kill or a full disk
+// can cut bolt's first write short, and such a file cannot be told from a ledger that has lost its entries.
+func openLog(dir string) (*raftboltdb.BoltStore, error) {
+	path := filepath.Join(dir, logFile)
+	if !HasLog(dir) {
+		partial := path + disk.PartialSuffix
+		if err := os.RemoveAll(partial); err != nil {
+			return nil, err
+		}
+		store, err := openBolt(partial, false)
+		if err != nil {
+			return nil, err
+		}
+		if err := store.Close(); err != nil {
+			return nil, err
+		}
+		if err := errors.Join(disk.Rename(partial, path), disk.SyncFolder(dir)); err != nil {
+			return nil, err
+		}
+	}
+	return openBolt(path, false)
 }
 
 // openBolt opens the log's file; bolt panics on some kinds of damage.

@@ -20,7 +20,7 @@ func Found(dir string, id raft.ServerID, address raft.ServerAddress, entries [][
 	if err := errors.Join(os.RemoveAll(path), checkpoint.MakeDirectory(dir)); err != nil {
 		return err
 	}
-	store, err := openBolt(path, false)
+	store, err := openLog(dir)
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -108,7 +107,7 @@ func Open(o Options) (_ *Node, err error) {
 			o.Verify = nil
 		}
 	}
-	if n.store, err = openBolt(filepath.Join(o.Dir, logFile), false); err != nil {
+	if n.store, err = openLog(o.Dir); err != nil {
 		return nil, err
 	}
 	defer func() {
