@@ -35,6 +35,7 @@ func TestPyTorchSamplesWithTargets(t *testing.T) {
 	encoder := vittest.Write(t, 1)
 	t.Setenv("DPLODA_ENCODER", encoder)
 	drawGuidedInPyTorch(t, 270, func(s *config.RunSpec) { // the means of 90 are too noisy here
+		s.Sample.Images = 960 // and so are those of the run's usual 150
 		s.Mixture.Share = 0.45
 		s.Guide = &config.Guide{Format: config.Format, Share: 0.35, Steps: 24, Encoder: encoder, EncoderSteps: 3}
 	})
