@@ -22,7 +22,6 @@ REDUCE_BLUR, POOL_BLUR, MAP_BLUR = 0.35, 0.6, 0.4
 SMOOTHING = {"coarse": 0, "coarse_blur": 2, "window": 1}  # where the file has no such keys
 BIAS_INPUT, CONTRAST_FLOOR = 0.2, 5e-6
 CHANNEL_GAIN, MIN_DEVIATION = 4, 1e-3  # of the tokens' covariance
-GENTLE_GAIN, DETAIL_BLUR = 1.15, 0.75  # of the pace of an encoder's pass
 EFFECT_RIDGE = 0.1  # of the mean eigenvalue of the effects
 PIXELS = {"image_mean": [0.485, 0.456, 0.406], "image_std": [0.229, 0.224, 0.225]}  # ImageNet's, for an encoder that names none
 
@@ -279,7 +278,6 @@ class Guide(Model):
         for block in settings.get("blocks", []):  # before format 6, a block's settings lie beside the others
             settings = settings | block["settings"]
         self.mapped, self.effects, self.coast = settings["mapped"], settings.get("effects", {}), settings.get("coast", 0)
-        self.pace = settings.get("pace", {})
         self.attributes: Tensor | None = None  # [image, attribute] of those to be steered; without, they are their class's average
         self.thumbnail = len(tensors["whitening"]) - settings["levels"]  # its level in the pyramid
         self.sizes = [settings["image"][1:]]
@@ -349,14 +347,11 @@ class Guide(Model):
         return torch.autograd.grad(features, cohort, d)[0]
 
     def descend(self, cohort: Tensor, k: int, randn: Callable[..., Tensor] | None, steps: int, rate: float, momentum: float, peaks: float,
-                targets: Tensor | None = None, gentle: bool = False, detail: float = 0) -> Tensor:
+                targets: Tensor | None = None) -> Tensor:
         """Follows the texture's gradient and, given randn for its crops, the encoder's."""
         s = SMOOTHING | self.steering
         assigned: Assigned = {}
         rates, velocity, variances = rate * (s["min_spread"] + spreads(cohort)), torch.zeros_like(cohort), [torch.zeros_like(cohort[:, :1]) for _ in range(2)]
-        if detail:
-            fine = cohort - blur(cohort, DETAIL_BLUR * cohort.shape[2] / self.sizes[self.thumbnail][0])
-            rates = rates.minimum(rate * detail * fine.square().mean((1, 2, 3), keepdim=True).sqrt())
         gradients = steps - (self.coast and (steps + self.coast // 2) // self.coast)
         for step in range(gradients):
             averaging = 1 / min(step + 1, s["memory"])
@@ -366,8 +361,7 @@ class Guide(Model):
                 smoothing = e.steering["smoothing"]
                 velocity += e.steering["gain"] * mask(cohort, smoothing) * precondition(gradient, variances[1], averaging, smoothing)
             taken = range(step, steps if step == gradients - 1 else step + 1)  # the last steps follow the momentum alone
-            easing = GENTLE_GAIN * math.sqrt(1 - step / steps) if gentle else 1
-            cohort = (cohort + easing * rates * sum(momentum ** (i - step) * (1 - i / steps) for i in taken) * velocity).clamp(-1, 1)
+            cohort = (cohort + rates * sum(momentum ** (i - step) * (1 - i / steps) for i in taken) * velocity).clamp(-1, 1)
         return cohort
 
     @torch.inference_mode(False)
@@ -395,7 +389,7 @@ class Guide(Model):
             grain = self.steering["grain"] * randn(len(images), 1, *self.sizes[0]).to(images)
             images = F.interpolate(images, self.sizes[0], mode="bicubic", antialias=True) + grain
             images = self.steer(images, classes, self.steering["enlarge"])
-        return self.steer(images, classes, self.encoder.steering["pass"] | self.pace, randn, targets) if self.encoder else images
+        return self.steer(images, classes, self.encoder.steering["pass"], randn, targets) if self.encoder else images
 
 
 @torch.inference_mode(False)

@@ -125,8 +125,8 @@ type member struct {
 func (o *optimizer) steer(ctx context.Context, cohorts []sampler.Cohort) error {
 	var members []member
 	for c := range cohorts {
-		for i, scale := range o.scales(cohorts[c].Images) {
-			members = append(members, member{&cohorts[c], cohorts[c].Images[i], o.pass.Rate * scale})
+		for i, spread := range spreads(cohorts[c].Images, o.pass.shape) {
+			members = append(members, member{&cohorts[c], cohorts[c].Images[i], o.pass.Rate * (o.Steering.MinSpread + spread)})
 		}
 	}
 	var regional []statistics.RegionalCohort
@@ -171,11 +171,21 @@ func (o *optimizer) load(s device.Stream, members []member) (err error) {
 	return err
 }
 
+// remaining returns the number of steps left, to which a step's rate is proportional. The last step with a gradient
+// also takes the momentum of the steps without one.
+func (o *optimizer) remaining(step int) float32 {
+	left := float32(o.pass.Steps - step)
+	if step+1 < o.gradients(o.pass.Pass) || left == 1 {
+		return left
+	}
+	return left + float32(o.pass.Momentum*o.remaining(step+1))
+}
+
 // schedule sets the inputs that change from step to step.
 func (o *optimizer) schedule(s device.Stream, members []member, step int) (err error) {
 	averaging, rate := []float32{1 / float32(min(step+1, o.Steering.Memory))}, []float32{0}
 	for lane, m := range members {
-		rate[0] = m.rate * o.remaining(step) / float32(o.pass.Steps) * o.easing(step)
+		rate[0] = m.rate * o.remaining(step) / float32(o.pass.Steps)
 		err = errors.Join(err, s.SetInput(rateName, lane, rate), s.SetInput(averagingName, lane, averaging))
 	}
 	for first := 0; first < len(members); first += o.Steering.Cohort {
@@ -196,4 +206,29 @@ func store(s device.Stream, members []member) error {
 		}
 	}
 	return nil
+}
+
+// spreads returns, for each image, the root mean square of what is left once each channel's mean and the image's
+// projection on the cohort's mean image are removed.
+func spreads(images [][]float32, shape device.Shape) (spreads []float32) {
+	area := shape.H * shape.W
+	uniform, common := slices.Repeat([]float32{1 / float32(area)}, area), make([]float32, shape.Len())
+	x := make([]float32, shape.Len())
+	centred := func(image []float32) []float32 {
+		copy(x, image)
+		for plane := range slices.Chunk(x, area) {
+			linalg.AddScaled(plane, -linalg.Sum(plane), uniform)
+		}
+		return x
+	}
+	for _, image := range images {
+		linalg.AddScaled(common, 1, centred(image))
+	}
+	linalg.Scale(common, 1/linalg.Norm(common))
+	for _, image := range images {
+		own := centred(image)
+		linalg.AddScaled(own, -linalg.Inner(own, common), common)
+		spreads = append(spreads, linalg.Norm(own)/linalg.Sqrt(float32(len(own))))
+	}
+	return spreads
 }

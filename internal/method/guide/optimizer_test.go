@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/phase/phasetest"
 	"github.com/dploda/dploda/internal/statistics"
@@ -54,18 +53,5 @@ func TestAFileMustLeaveEveryPassAGradient(t *testing.T) {
 		if n := s.gradients(statistics.Pass{Steps: 1}); s.valid() != want || want && n != 1 {
 			t.Errorf("a coast of %d is valid: %t, and leaves %d gradients of one", coast, s.valid(), n)
 		}
-	}
-}
-
-func TestASmoothImageTakesShorterSteps(t *testing.T) {
-	shape := device.Shape{C: 1, H: 32, W: 32}
-	smooth, sharp := make([]float32, shape.Len()), make([]float32, shape.Len())
-	for i := range smooth {
-		smooth[i] = float32(i%shape.W)/32 - 0.5
-		sharp[i] = 0.3 * float32(1-i%2*2) // of the same variance
-	}
-	o := optimizer{settings: settings{Thumbnail: [2]int{8, 8}, Steering: textures.Steering{MinSpread: 0.1}}, pass: pass{pace: pace{Detail: 3}, shape: shape}}
-	if got := o.scales([][]float32{smooth, sharp}); got[0] > 0.1 || got[1] != 0.1+spreads([][]float32{smooth, sharp}, shape)[1] {
-		t.Errorf("the rates of a ramp and of stripes are multiplied by %v", got)
 	}
 }

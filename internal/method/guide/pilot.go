@@ -73,11 +73,10 @@ func pilotStream(index int, purpose draws.Purpose) *draws.Stream {
 	return draws.New(draws.SeedKey(0, "pilot")).Stream(uint64(index), 0, purpose)
 }
 
-// pilotPasses returns the passes that steer a pilot: shortened, at the plain pace, and without the one that follows the network.
+// pilotPasses returns the passes that steer a pilot: shortened, and without the one that follows the network.
 func (r *release) pilotPasses() []pass {
 	passes := slices.DeleteFunc(r.passes(), func(p pass) bool { return p.hook == finish })
 	for i := range passes {
-		passes[i].pace = pace{}
 		passes[i].Steps = min(passes[i].Steps, pilotSteps)
 	}
 	return passes

@@ -163,7 +163,7 @@ func pythonWithTorch(t *testing.T) string {
 func TestPyTorchSteersAlike(t *testing.T) {
 	steerInPyTorch(t, pythonWithTorch(t),
 		pyTorchCase(t, settings{Image: [3]int{3, 16, 16}, Thumbnail: [2]int{16, 16}, Depth: compactDepth, Coast: 3}, stored, 1, "", false),
-		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, Pace: pace{true, 0.5}, Attributes: phasetest.Binary(2), Effects: defaultEffects}, stored, 1, vittest.Write(t, 1), true),
+		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, Attributes: phasetest.Binary(2), Effects: defaultEffects}, stored, 1, vittest.Write(t, 1), true),
 	)
 }
 

@@ -113,16 +113,12 @@ func TestTexturesThatTrailTheEncoderSteerLess(t *testing.T) {
 	}{
 		{true, 32, 105, true, true},
 		{true, 32, 130, false, false},
-		{true, 128, 105, true, true},
 		{true, 128, 130, false, true},
 		{false, 32, 130, false, true},
 	} {
 		s := &release{settings{Image: [3]int{3, c.side, c.side}, Thumbnail: [2]int{32, 32}, Steering: textures.SteeringFor(0), warmup: warmup}, []*model{{Info: statistics.Info{Targets: c.targets}}}}
 		if s.weighKinds(100, c.encoderSkill); s.Steering.Enlarge.Steps > 0 != c.warmsUp || s.Steering.Classifier > 0 != c.classifies {
 			t.Errorf("%+v steers by %+v", c, s.Steering)
-		}
-		if s.Pace.Gentle != (c.side > 32) || (s.Pace.Detail > 0) != (c.side > 32 && c.warmsUp) {
-			t.Errorf("%+v has the pace %+v", c, s.Pace)
 		}
 	}
 }

@@ -24,21 +24,12 @@ type settings struct {
 	Steering textures.Steering `json:"steering"`
 	// At the end of a pass, one in Coast of its steps follow the momentum alone. With 0, none do.
 	Coast      int               `json:"coast,omitempty"`
-	Pace       pace              `json:"pace,omitzero"`
 	Attributes attributes.Schema `json:"attributes,omitempty"`
 	Effects    effectSettings    `json:"effects,omitzero"`
 	// Blocks follow the textures, in the order of their training.
 	Blocks []block `json:"blocks,omitempty"`
 
 	warmup statistics.Pass // takes the place of Steering.Enlarge if a block is released
-}
-
-// A pace changes the rates of an encoder's pass.
-type pace struct {
-	// Gentle multiplies a step's rate by gentleGain·√(the fraction of the pass that is left).
-	Gentle bool `json:"gentle,omitempty"`
-	// Unless Detail is 0, it limits an image's rate in proportion to the image's fine detail.
-	Detail float32 `json:"detail,omitempty"`
 }
 
 // A block is a kind of statistics with its settings.

@@ -23,7 +23,6 @@ const (
 // A pass has its place in the sampling chain.
 type pass struct {
 	statistics.Pass
-	pace
 	hook   hook
 	shape  device.Shape
 	models []*model // that steer in it
@@ -35,23 +34,19 @@ func (r *release) passes() []pass {
 	fast := func(models []*model) []*model {
 		return slices.DeleteFunc(slices.Clone(models), func(m *model) bool { return m.Slow })
 	}
-	passes := []pass{{r.Steering.Prepare, pace{}, prepare, r.thumbnail(), fast(r.models)}, {r.Steering.Finish, pace{}, finish, r.thumbnail(), fast(r.models)}}
+	passes := []pass{{r.Steering.Prepare, prepare, r.thumbnail(), fast(r.models)}, {r.Steering.Finish, finish, r.thumbnail(), fast(r.models)}}
 	if r.enlarges() {
-		passes = append(passes, pass{r.Steering.Enlarge, pace{}, enlarge, r.image(), fast(r.models)})
+		passes = append(passes, pass{r.Steering.Enlarge, enlarge, r.image(), fast(r.models)})
 	}
 	for i, m := range r.models {
-		passes = append(passes, pass{m.kind.LastPass(), r.Pace, enlarge, r.image(), slices.Concat(r.models[:i+1], fast(r.models[i+1:]))})
+		passes = append(passes, pass{m.kind.LastPass(), enlarge, r.image(), slices.Concat(r.models[:i+1], fast(r.models[i+1:]))})
 	}
 	return slices.DeleteFunc(passes, func(p pass) bool { return p.Steps <= 0 })
 }
 
 // warmup takes the place of Enlarge where an encoder's pass follows, which then finds sharp outlines.
-// Source: trials on the sets of tools/suite.py.
-var warmup = statistics.Pass{Steps: 12, Rate: 0.126, Momentum: 0.88, Peaks: 0.02}
-
-// perDetail limits the rate in smooth images, where steps that suit sharp ones leave ripples.
-// Source: trials on the sets of tools/suite.py.
-const perDetail = 3
+// Source: with this momentum, seven steps give the distance of twelve by tools/judge.py, on brain MRI and histology.
+var warmup = statistics.Pass{Steps: 7, Rate: 0.126, Momentum: 0.88, Peaks: 0.02}
 
 // weighKinds sets how strongly the textures steer beside an encoder, given the skill of each one's classifier. Textures
 // that tell the classes apart clearly worse would fix wrong outlines, so they lose their own pass. Unless images are
@@ -63,13 +58,6 @@ func (r *release) weighKinds(textures, encoder float32) {
 	trails := encoder > clearly*textures
 	if r.Steering.Enlarge = r.warmup; trails {
 		r.Steering.Enlarge = statistics.Pass{}
-	}
-	if r.enlarges() {
-		r.Steering.Finish.Steps *= 2 // beside the encoder's steps, a thumbnail's cost little
-		r.Pace.Gentle = true
-		if !trails { // an image has its class's detail only after the warm-up
-			r.Pace.Detail = perDetail
-		}
 	}
 	if !slices.ContainsFunc(r.models, func(m *model) bool { return m.Targets }) {
 		return
