@@ -17,7 +17,7 @@ type Guide struct {
 	EncoderSteps int `yaml:"encoder_steps"`
 	// FastSteering lets processors steer with the encoder in 8-bit integers, which saves about a third of the time.
 	FastSteering bool `yaml:"fast_steering"`
-	// FastEncoding lets processors encode the private images in 8-bit integers too, in about a third of the time. The guarantee is the same.
+	// FastEncoding lets processors encode the private images in 8-bit integers too, which shortens the private phases. The guarantee is the same.
 	FastEncoding bool `yaml:"fast_encoding,omitempty"`
 }
 
