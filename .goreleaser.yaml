@@ -12,7 +12,7 @@ builds:
     main: ./cmd/dploda
     targets: [linux_amd64, linux_arm64, darwin_amd64, darwin_arm64, windows_amd64]
     flags: &flags [-trimpath]
-    ldflags: &ldflags ["-s -X github.com/dploda/dploda/internal/process/buildinfo.Version=v{{ .Version }}"]
+    ldflags: &ldflags ["-s -X github.com/dploda/dploda/internal/system/buildinfo.Version=v{{ .Version }}"]
     mod_timestamp: "{{ .CommitTimestamp }}"
     hooks:
       post:

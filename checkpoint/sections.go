@@ -10,7 +10,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // Section is one named part of a file.

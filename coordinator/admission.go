@@ -8,8 +8,8 @@ import (
 
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/storage/tags"
+	"github.com/dploda/dploda/internal/data/tags"
+	"github.com/dploda/dploda/internal/format/terminal"
 )
 
 // identity is the run's Admit, as far as it does not depend on the domain.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/cluster/peer"
-	"github.com/dploda/dploda/internal/cluster/replica"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/replica"
+	"github.com/dploda/dploda/internal/replica/peer"
 )
 
 // TestAStateFolderIsOfOneKind: a site's ledger does not become a cluster's that

@@ -18,11 +18,11 @@ import (
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/cluster/replica"
+	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/format/jsonfile"
-	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/internal/storage/tags"
+	"github.com/dploda/dploda/internal/replica"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // Origin is a site without a cluster, whose ledger becomes that of a new cluster.

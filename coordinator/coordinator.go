@@ -9,8 +9,8 @@ import (
 
 	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/sites"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/network/sites"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // Coordinator holds one run and the site's ledger. Its methods are for one

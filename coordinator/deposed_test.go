@@ -21,8 +21,8 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/noise"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/fleet"
+	"github.com/dploda/dploda/internal/replica/jobs"
 	"github.com/dploda/dploda/internal/testkit/ledgertest"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )

@@ -14,8 +14,8 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/fleet"
-	"github.com/dploda/dploda/internal/storage/tags"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/sites"
+	"github.com/dploda/dploda/internal/network/sites"
 )
 
 // connect follows recallSecrets.

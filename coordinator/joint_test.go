@@ -12,8 +12,8 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/sites"
-	"github.com/dploda/dploda/internal/sites/sitestest"
+	"github.com/dploda/dploda/internal/network/sites"
+	"github.com/dploda/dploda/internal/network/sites/sitestest"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 

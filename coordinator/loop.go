@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/coordinator/internal/driver"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/process/safeguard"
+	"github.com/dploda/dploda/internal/system/safeguard"
 )
 
 // replicatedPhase is a phase that all replicas of a site carry out together.

@@ -17,9 +17,9 @@ import (
 	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/fleet"
-	"github.com/dploda/dploda/internal/sites"
-	"github.com/dploda/dploda/internal/storage/tags"
+	"github.com/dploda/dploda/internal/network/sites"
 )
 
 // RunIdentity is what Admit freezes: the ledger refuses to continue the run

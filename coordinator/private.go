@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // SweepKeys destroys what is left here of secrets of runs that are over: of a run

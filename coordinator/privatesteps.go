@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/dp/noise"
 	"github.com/dploda/dploda/dp/sampler"
 	"github.com/dploda/dploda/internal/fleet"
-	"github.com/dploda/dploda/internal/sites"
+	"github.com/dploda/dploda/internal/network/sites"
 )
 
 func (s *privatePhase) Do(effect core.Effect) ([]core.Event, error) {

@@ -12,9 +12,9 @@ import (
 	"github.com/dploda/dploda/coordinator/internal/driver"
 	"github.com/dploda/dploda/coordinator/internal/pretrain"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/fleet"
-	"github.com/dploda/dploda/internal/storage/tags"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 // PublicOptions of OpenPublic. Fields without a default must be set.

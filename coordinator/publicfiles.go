@@ -10,8 +10,8 @@ import (
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/format/jsonfile"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 // publicSum is a step's sum over images that are declared public. It may be stored

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator/internal/driver"
-	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 // publicFiles is how many checkpoints and sums a replica holds of a job.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/dploda/dploda/coordinator/internal/driver"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/cluster/replica"
+	"github.com/dploda/dploda/internal/replica"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 // logStore is the part of bolt that raft writes its log to.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/cluster/replica"
+	"github.com/dploda/dploda/internal/replica"
 )
 
 // TestReaddressRefuses what could make two clusters of one, and what is a mistake: the folder

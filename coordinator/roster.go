@@ -9,7 +9,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/sites"
+	"github.com/dploda/dploda/internal/network/sites"
 )
 
 // aloneRemedy is for a site that can take no further step with the others.

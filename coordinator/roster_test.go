@@ -13,7 +13,7 @@ import (
 
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/sites"
+	"github.com/dploda/dploda/internal/network/sites"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 

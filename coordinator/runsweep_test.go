@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 // as makes the trial that of another run on the same site.

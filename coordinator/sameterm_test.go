@@ -12,8 +12,8 @@ import (
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/fleet"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 // loadingFleet announces its workers once, as every fleet does. They are at the state

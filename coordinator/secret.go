@@ -17,8 +17,8 @@ import (
 	"github.com/dploda/dploda/dp/noise"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/dp/sampler"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // secrets deals everything of a run that must not be foreseen: the key of its

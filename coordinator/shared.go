@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/internal/cluster/blobs"
-	"github.com/dploda/dploda/internal/cluster/peer"
-	"github.com/dploda/dploda/internal/cluster/replica"
+	"github.com/dploda/dploda/internal/replica"
+	"github.com/dploda/dploda/internal/replica/blobs"
+	"github.com/dploda/dploda/internal/replica/peer"
 )
 
 // shared is the Replicas of one replica among several: package blobs, with a

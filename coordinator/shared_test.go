@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/internal/cluster/blobs"
+	"github.com/dploda/dploda/internal/replica/blobs"
 )
 
 func TestTheLogTellsNotEachStepOfAReplicaThatIsAway(t *testing.T) {

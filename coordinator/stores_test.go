@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 // content is every file below a folder, but for the lock.

@@ -9,8 +9,8 @@ import (
 	"github.com/dploda/dploda/internal/data/annotation"
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/datadir"
+	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/format/arrays"
-	"github.com/dploda/dploda/internal/regions"
 )
 
 // eachMarks visits the annotation of each of the n images of a split.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/dploda/dploda/internal/data/annotation"
 	"github.com/dploda/dploda/internal/data/layout"
-	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/data/regions"
 )
 
 // AnnotationsOf returns the function that gives each image's masks or boxes, at the images' size; nil if there are none.

@@ -20,9 +20,9 @@ import (
 	"github.com/dploda/dploda/internal/data/annotation"
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/data/survey"
 	"github.com/dploda/dploda/internal/data/testfiles"
-	"github.com/dploda/dploda/internal/regions"
 )
 
 // spot is a black image with a rectangle of one value.

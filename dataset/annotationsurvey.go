@@ -15,7 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/survey"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 )
 
 // FoundAnnotations are a folder's masks or boxes. What is wrong with them is kept apart from Found,

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/data/table"
-	"github.com/dploda/dploda/internal/regions"
 )
 
 // Cohort lists the images that a run reads of a folder, each by its Opened.Path.

@@ -5,7 +5,7 @@ import (
 
 	"gorgonia.org/tensor"
 
-	"github.com/dploda/dploda/internal/numeric/tensors"
+	"github.com/dploda/dploda/internal/device/numeric/tensors"
 )
 
 // Dense are the images [n, channel, row, column] as bytes and the labels [n] as uint16, in the

@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/data/problem"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 )
 
 var photoEnding = regexp.MustCompile(`(?i)\.(png|jpe?g)$`)

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/internal/format/arrays"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // WriteIdx stores a grey data set of at most 256 classes as one split in

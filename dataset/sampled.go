@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/data/layout"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // A folder of `dploda sample`, or a run's share/, holds one data set in several formats, beside a grid of its images.

@@ -11,16 +11,16 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/data/annotation"
+	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/data/problem"
+	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/data/spool"
 	"github.com/dploda/dploda/internal/data/survey"
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/format/terminal"
 )
 
 // Source says where labelled images come from and what is made of them.

@@ -12,14 +12,14 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/data/archive"
+	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/survey"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 )
 
 // The kinds of data that are read from a folder, as config's data.kind names

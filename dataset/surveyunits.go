@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/internal/data/annotation"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // unitsOf numbers the unit of each of some images, and tells a census how many there are. Whoever

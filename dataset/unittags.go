@@ -14,7 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/survey"
 	"github.com/dploda/dploda/internal/data/table"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 )
 
 // taggedFile is a file with its DICOM tags, which are empty for other formats.

@@ -29,7 +29,7 @@ WHEEL_PLATFORMS = {
 
 def package_version() -> str:
     """The release that these sources are or lead to, as PEP 440 writes it."""
-    return (CHECKOUT / "internal/process/buildinfo/release.txt").read_text().strip().replace("-dev", ".dev0")
+    return (CHECKOUT / "internal/system/buildinfo/release.txt").read_text().strip().replace("-dev", ".dev0")
 
 
 def target() -> tuple[str, str]:

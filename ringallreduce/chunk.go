@@ -1,6 +1,6 @@
 package ringallreduce
 
-import "github.com/dploda/dploda/internal/wire"
+import "github.com/dploda/dploda/internal/network/wire"
 
 // Chunk is a chunk's header: where its numbers belong.
 type Chunk = wire.Chunk

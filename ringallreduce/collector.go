@@ -1,7 +1,7 @@
 package ringallreduce
 
 import (
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 	"slices"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // A frame carries one chunk over a connection:

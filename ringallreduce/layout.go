@@ -3,7 +3,7 @@ package ringallreduce
 import (
 	"cmp"
 
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // SegmentBounds returns where segment s of n numbers in a ring of ranks begins

@@ -3,7 +3,7 @@ package ringallreduce
 import (
 	"fmt"
 
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // Operation is what a ring computes.

@@ -3,7 +3,7 @@ package ringallreduce
 import (
 	"context"
 
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // Link carries encoded chunks of one generation between neighbours. It may lose

@@ -12,8 +12,8 @@ import (
 	"go.uber.org/goleak"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/dploda/dploda/internal/network/wire"
 	"github.com/dploda/dploda/internal/testkit/testtier"
-	"github.com/dploda/dploda/internal/wire"
 )
 
 func TestMain(m *testing.M) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // TestFewSegments: the sum is the same, the messages are Ranks for each segment, and no rank

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/network/wire"
 	"github.com/dploda/dploda/internal/testkit/testtier"
-	"github.com/dploda/dploda/internal/wire"
 )
 
 // slowly is a proxy to a message bus that passes on what the bus sends only

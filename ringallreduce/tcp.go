@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/system/clock"
 )
 
 const (

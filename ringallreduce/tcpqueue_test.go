@@ -18,7 +18,7 @@ import (
 
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/network/faultproxy"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // quiet is a Direct that serves no connections; a test hands it some.

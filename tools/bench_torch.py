@@ -41,7 +41,7 @@ import other_peers  # noqa: E402
 import torch_peer as peer  # noqa: E402
 
 Settings = namedtuple("Settings", "rank copies evaluations")
-# As in internal/runner/bench.go. PyTorch's ways are compared on the first.
+# As in internal/run/runner/bench.go. PyTorch's ways are compared on the first.
 NETS = {
     "general": Settings(4, 1, 5),
     "ddpm-cifar10": Settings(4, 1, 2),

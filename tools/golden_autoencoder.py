@@ -1,4 +1,4 @@
-"""Writes the golden files of internal/nn/autoencoder and of latent pipelines, with diffusers and torch.
+"""Writes the golden files of model/autoencoder and of latent pipelines, with diffusers and torch.
 
     python tools/golden_autoencoder.py        # from the repository's root
     python tools/golden_autoencoder.py --published FOLDER    # of stabilityai/sd-vae-ft-mse
@@ -118,7 +118,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--published", type=pathlib.Path, help="write the golden file of this autoencoder alone")
     args = parser.parse_args()
-    testdata = pathlib.Path("internal/nn/autoencoder/testdata")
+    testdata = pathlib.Path("model/autoencoder/testdata")
     torch.manual_seed(1)
     if args.published:
         smooth = torch.nn.functional.interpolate(torch.rand(1, 3, 4, 6), scale_factor=8, mode="bilinear")

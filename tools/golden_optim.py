@@ -1,6 +1,6 @@
-"""Writes internal/numeric/optim/testdata/torch.json: trajectories of torch's optimizers.
+"""Writes internal/device/numeric/optim/testdata/torch.json: trajectories of torch's optimizers.
 
-    python tools/golden_optim.py > internal/numeric/optim/testdata/torch.json
+    python tools/golden_optim.py > internal/device/numeric/optim/testdata/torch.json
 """
 import json
 import math

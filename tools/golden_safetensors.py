@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes internal/safetensors/testdata/*.safetensors with the Python library.
+"""Writes internal/format/safetensors/testdata/*.safetensors with the Python library.
 
 Usage: python tools/golden_safetensors.py   (needs safetensors and torch)
 """
@@ -9,7 +9,7 @@ import os
 import torch
 from safetensors.torch import save_file
 
-OUT = os.path.join(os.path.dirname(__file__), "..", "internal", "safetensors", "testdata")
+OUT = os.path.join(os.path.dirname(__file__), "..", "internal", "format", "safetensors", "testdata")
 
 
 def ramp(*shape):

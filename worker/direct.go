@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/system/clock"
 	"github.com/dploda/dploda/ringallreduce"
 )
 

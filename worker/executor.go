@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dploda/dploda/internal/process/safeguard"
+	"github.com/dploda/dploda/internal/system/safeguard"
 )
 
 // item is one thing that a worker's tasks do: prepare, load parameters, compute

@@ -6,7 +6,7 @@ import (
 
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/network/seal"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // Orders come sealed with the session's key, whose counts let none in twice; a

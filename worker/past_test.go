@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/network/seal"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // TestTheWordOfADeposedCoordinatorIsNotObeyed: what a coordinator of a lower term

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/dploda/dploda/internal/process/safeguard"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/system/safeguard"
 )
 
 // admission answers the challenge that precedes a private job.

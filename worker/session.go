@@ -10,8 +10,8 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/dploda/dploda/internal/network/bus"
-	"github.com/dploda/dploda/internal/process/clock"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/system/clock"
 	"github.com/dploda/dploda/ringallreduce"
 )
 

@@ -10,7 +10,7 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/internal/network/seal"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 	"github.com/dploda/dploda/ringallreduce"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // Task computes one phase's clipped integer contributions. Its methods are

@@ -62,7 +62,7 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.15"
-      - run: go test ./internal/storage/disk ./internal/data/spool ./internal/device/cpu/kernel
+      - run: go test ./internal/system/disk ./internal/data/spool ./internal/device/cpu/kernel
       - if: runner.os == 'macOS'
         run: go test ./internal/network/bus
       - run: python -m pip install ./python -r python/tests/requirements.txt

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/dp/account"
-	"github.com/dploda/dploda/internal/display/plots"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/plots"
+	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/audit"
-	"github.com/dploda/dploda/internal/audit/specimen"
-	"github.com/dploda/dploda/internal/audit/wholerun"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/command/audit"
+	"github.com/dploda/dploda/internal/command/audit/specimen"
+	"github.com/dploda/dploda/internal/command/audit/wholerun"
+	"github.com/dploda/dploda/internal/format/terminal"
 )
 
 // errAudit ends the program with exit code 1 after the table.

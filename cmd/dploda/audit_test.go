@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/audit"
+	"github.com/dploda/dploda/internal/command/audit"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 

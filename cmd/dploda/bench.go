@@ -15,10 +15,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/bench"
-	"github.com/dploda/dploda/internal/bench/works"
+	"github.com/dploda/dploda/internal/command/bench/works"
+	"github.com/dploda/dploda/internal/device/bench"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 )
 
 // benchFlags are the flags that both benchmarks share.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/bench"
+	"github.com/dploda/dploda/internal/device/bench"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/statedir"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/run/statedir"
 )
 
 // chooseLedger decides whether a new cluster takes over this machine's ledger. That cannot be

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/chaos"
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/command/chaos"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/inputs/config"
 )
 
 func newChaos() *cobra.Command {

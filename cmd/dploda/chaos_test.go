@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/chaos"
+	"github.com/dploda/dploda/internal/command/chaos"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 

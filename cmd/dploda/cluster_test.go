@@ -21,9 +21,9 @@ import (
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/cluster/peer"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/replica/peer"
 )
 
 // fakeCluster is a true queue of jobs and true tokens behind two ports; nothing

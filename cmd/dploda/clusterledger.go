@@ -10,11 +10,11 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/setup/admission"
-	"github.com/dploda/dploda/internal/setup/draft"
-	"github.com/dploda/dploda/internal/setup/forecast"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/run/setup/admission"
+	"github.com/dploda/dploda/internal/run/setup/draft"
+	"github.com/dploda/dploda/internal/run/setup/forecast"
 	"github.com/dploda/dploda/model/pretrained"
 )
 

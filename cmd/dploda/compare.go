@@ -13,11 +13,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/compare"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/runner"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/command/compare"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/run/runner"
+	"github.com/dploda/dploda/internal/system/watch"
 )
 
 // measureMethod is how long compare measures the machine for each method.

@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/compare"
-	"github.com/dploda/dploda/internal/drawn"
-	"github.com/dploda/dploda/internal/statedir"
+	"github.com/dploda/dploda/internal/command/compare"
+	"github.com/dploda/dploda/internal/inputs/drawn"
+	"github.com/dploda/dploda/internal/run/statedir"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 

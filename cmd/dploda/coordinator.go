@@ -8,10 +8,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/dploda/dploda/internal/cluster"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs"
-	"github.com/dploda/dploda/internal/process/logs"
-	"github.com/dploda/dploda/internal/statedir"
+	"github.com/dploda/dploda/internal/run/statedir"
+	"github.com/dploda/dploda/internal/system/logs"
 )
 
 func newCoordinator() *cobra.Command {

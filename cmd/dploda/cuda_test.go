@@ -20,8 +20,8 @@ import (
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/internal/device/cuda/emulation"
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/unet"
 	"github.com/dploda/dploda/pipeline/results"
 )

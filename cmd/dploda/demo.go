@@ -3,8 +3,8 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/demo"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/command/demo"
+	"github.com/dploda/dploda/internal/run/runner"
 )
 
 func newDemo() *cobra.Command {

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/network/hub"
-	"github.com/dploda/dploda/internal/pretraining"
+	"github.com/dploda/dploda/internal/run/pretraining"
 )
 
 func newDenoise() *cobra.Command {

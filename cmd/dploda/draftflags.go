@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/inspect"
+	"github.com/dploda/dploda/internal/command/inspect"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/network/hub"
-	"github.com/dploda/dploda/internal/setup/draft"
+	"github.com/dploda/dploda/internal/run/setup/draft"
 )
 
 // draftFlags are those of the commands that write a config for a folder of images.

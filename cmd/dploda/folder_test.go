@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/drawn"
-	"github.com/dploda/dploda/internal/stored/misread"
+	"github.com/dploda/dploda/internal/inputs/drawn"
+	"github.com/dploda/dploda/internal/method/stored/misread"
 )
 
 // completeFolder: a complete run is not begun again, and its folder is no

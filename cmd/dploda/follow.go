@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/process/clock"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/system/clock"
+	"github.com/dploda/dploda/internal/system/watch"
 )
 
 // follow shows the job's progress until it or ctx ends, and returns the job as it is then.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 func TestWaitNeverStepsBackAndSaysWhatHoldsAJobUp(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/cluster/bases"
+	"github.com/dploda/dploda/internal/format/bases"
 	"github.com/dploda/dploda/internal/network/hub/hubtest"
 )
 

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/display/owner"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/owner"
+	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/model/unet"
 	"github.com/dploda/dploda/pipeline/privacy"

@@ -8,14 +8,14 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/command/inspect"
 	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/data/problem"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs"
-	"github.com/dploda/dploda/internal/inspect"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/network/hub"
-	"github.com/dploda/dploda/internal/runner/rundata"
+	"github.com/dploda/dploda/internal/run/runner/rundata"
 )
 
 func newInspect() *cobra.Command {

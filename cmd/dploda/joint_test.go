@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/dploda/dploda/internal/section"
+	"github.com/dploda/dploda/internal/phase/section"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

@@ -13,10 +13,10 @@ import (
 	"golang.org/x/term"
 
 	"github.com/dploda/dploda/internal/cluster"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/process/logs"
-	"github.com/dploda/dploda/internal/statedir"
+	"github.com/dploda/dploda/internal/run/statedir"
+	"github.com/dploda/dploda/internal/system/logs"
 )
 
 func newCluster() *cobra.Command {

@@ -15,11 +15,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/device/cpu"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs"
-	"github.com/dploda/dploda/internal/process/logs"
-	"github.com/dploda/dploda/internal/process/safeguard"
-	"github.com/dploda/dploda/internal/setup/forecast"
+	"github.com/dploda/dploda/internal/run/setup/forecast"
+	"github.com/dploda/dploda/internal/system/logs"
+	"github.com/dploda/dploda/internal/system/safeguard"
 )
 
 // Exit codes. An interrupted run that has checkpointed exits 0: the same

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/format/tfevents"
-	"github.com/dploda/dploda/internal/storage/rundir"
 )
 
 // curveOf is what each line of metrics.jsonl tells of the released sums, of which

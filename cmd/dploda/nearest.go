@@ -5,9 +5,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/evaluate/exact"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/run/evaluate/exact"
+	"github.com/dploda/dploda/internal/system/watch"
 )
 
 func newNearest() *cobra.Command {

@@ -14,11 +14,11 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/cluster/peer"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/network/freeport"
-	"github.com/dploda/dploda/internal/statedir"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/replica/peer"
+	"github.com/dploda/dploda/internal/run/statedir"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 

@@ -8,11 +8,11 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/statedir"
-	"github.com/dploda/dploda/internal/storage/tags"
+	"github.com/dploda/dploda/internal/run/statedir"
 )
 
 // clusterView is a cluster's ledger, verified.

@@ -5,9 +5,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/inputs/config"
 )
 
 // tellOverrides prints the keys that the config file does not decide. Every command that reads

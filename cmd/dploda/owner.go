@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/data/problem"
-	"github.com/dploda/dploda/internal/display/owner"
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/format/owner"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/system/watch"
 )
 
 // ownerNotesVariable, set to stderr, prints the notes that name private files even where standard

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/network/loopback"
-	"github.com/dploda/dploda/internal/report/page"
+	"github.com/dploda/dploda/internal/run/report/page"
 )
 
 func newPage() *cobra.Command {

@@ -24,8 +24,8 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/account"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/drawn"
-	pictures "github.com/dploda/dploda/internal/format/images"
+	pictures "github.com/dploda/dploda/internal/data/images"
+	"github.com/dploda/dploda/internal/inputs/drawn"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
 )

@@ -12,7 +12,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/data/problem"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 )
 
 // problemsVariable, set to json, also writes problems, warnings and how a command ended to standard error as lines of JSON,

@@ -104,7 +104,7 @@ func TestProblemsNameFlagsThatExist(t *testing.T) {
 	keys := regexp.MustCompile(`(?m)(?:problem\.Keys\(|\{Key: )"((?:data|privacy)\.[a-z_.]+)"(?:, "(\w+\.[a-z_.]+)")?`)
 	draft, _, _ := newRoot().Find([]string{"init"})
 	found := 0
-	for _, folder := range []string{"dataset", "internal/data/survey", "internal/setup/preflight"} {
+	for _, folder := range []string{"dataset", "internal/data/survey", "internal/run/setup/preflight"} {
 		files, _ := filepath.Glob(filepath.Join("..", "..", folder, "*.go"))
 		for _, file := range files {
 			for _, m := range keys.FindAllStringSubmatch(string(read(t, file)), -1) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/vbauerster/mpb/v8"
 
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/system/watch"
 )
 
 func TestDescribe(t *testing.T) {

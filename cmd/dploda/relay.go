@@ -10,12 +10,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/sites"
-	"github.com/dploda/dploda/internal/sites/broker"
-	"github.com/dploda/dploda/internal/sites/transport"
-	"github.com/dploda/dploda/internal/statedir"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/network/sites"
+	"github.com/dploda/dploda/internal/network/sites/broker"
+	"github.com/dploda/dploda/internal/network/sites/transport"
+	"github.com/dploda/dploda/internal/run/statedir"
 )
 
 func newRelay() *cobra.Command {

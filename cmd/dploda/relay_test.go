@@ -22,8 +22,8 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/dploda/dploda/internal/network/outbound"
-	"github.com/dploda/dploda/internal/sites"
-	"github.com/dploda/dploda/internal/sites/transport"
+	"github.com/dploda/dploda/internal/network/sites"
+	"github.com/dploda/dploda/internal/network/sites/transport"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/dploda/dploda/internal/cluster"
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 func newReplicas() *cobra.Command {

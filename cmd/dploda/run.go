@@ -10,16 +10,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs"
-	"github.com/dploda/dploda/internal/process/logs"
-	"github.com/dploda/dploda/internal/report/page"
-	"github.com/dploda/dploda/internal/runner"
-	"github.com/dploda/dploda/internal/setup/draft"
-	"github.com/dploda/dploda/internal/setup/forecast"
-	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/run/report/page"
+	"github.com/dploda/dploda/internal/run/runner"
+	"github.com/dploda/dploda/internal/run/setup/draft"
+	"github.com/dploda/dploda/internal/run/setup/forecast"
+	"github.com/dploda/dploda/internal/system/disk"
+	"github.com/dploda/dploda/internal/system/logs"
 )
 
 // runFlags are the flags that demo and run share. A flag that was not given

@@ -15,10 +15,10 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/network/loopback"
-	"github.com/dploda/dploda/internal/report/page"
-	"github.com/dploda/dploda/internal/runner"
-	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/run/report/page"
+	"github.com/dploda/dploda/internal/run/runner"
+	"github.com/dploda/dploda/internal/system/disk"
+	"github.com/dploda/dploda/internal/system/watch"
 )
 
 // Where a run's page is, unless somebody says otherwise, and what switches it off.

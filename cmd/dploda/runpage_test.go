@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/report/page"
-	"github.com/dploda/dploda/internal/runner"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/run/report/page"
+	"github.com/dploda/dploda/internal/run/runner"
+	"github.com/dploda/dploda/internal/system/watch"
 )
 
 // notes is an observer that keeps notes.

@@ -18,7 +18,7 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/system/clock"
 	"github.com/dploda/dploda/worker"
 )
 

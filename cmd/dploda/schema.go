@@ -5,7 +5,7 @@ import (
 	_ "embed"
 	"path/filepath"
 
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 //go:embed run.schema.json

@@ -20,7 +20,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/drawn"
+	"github.com/dploda/dploda/internal/inputs/drawn"
 )
 
 // TestScripts holds what the program says to bad input, word for word.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/process/logs"
+	"github.com/dploda/dploda/internal/system/logs"
 )
 
 func TestNoHelpErrorOrLogShowsASecret(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/network/faultproxy"
-	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 

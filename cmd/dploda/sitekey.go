@@ -8,10 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/sites"
-	"github.com/dploda/dploda/internal/sites/keystore"
-	"github.com/dploda/dploda/internal/statedir"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/network/sites"
+	"github.com/dploda/dploda/internal/run/keystore"
+	"github.com/dploda/dploda/internal/run/statedir"
 )
 
 // A siteKey holds the run secret of a site that proposes a joint run.

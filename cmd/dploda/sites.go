@@ -15,15 +15,15 @@ import (
 	"golang.org/x/term"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/command/lobby"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/network/hub"
-	"github.com/dploda/dploda/internal/setup/agreement"
-	"github.com/dploda/dploda/internal/setup/draft"
-	"github.com/dploda/dploda/internal/sites/keystore"
-	"github.com/dploda/dploda/internal/sites/lobby"
-	"github.com/dploda/dploda/internal/sites/transport"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/network/sites/transport"
+	"github.com/dploda/dploda/internal/run/keystore"
+	"github.com/dploda/dploda/internal/run/setup/agreement"
+	"github.com/dploda/dploda/internal/run/setup/draft"
+	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/model/pretrained"
 )
 

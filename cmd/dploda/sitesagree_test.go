@@ -13,10 +13,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/sites/broker"
-	"github.com/dploda/dploda/internal/sites/keystore"
-	"github.com/dploda/dploda/internal/sites/transport"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/network/sites/broker"
+	"github.com/dploda/dploda/internal/network/sites/transport"
+	"github.com/dploda/dploda/internal/run/keystore"
 )
 
 // writeTable gives a site 60 images of random pixels, and a table whose rows take these cells in turn.

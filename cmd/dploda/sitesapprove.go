@@ -12,13 +12,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/setup/agreement"
-	"github.com/dploda/dploda/internal/sites/keystore"
-	"github.com/dploda/dploda/internal/sites/lobby"
-	"github.com/dploda/dploda/internal/sites/transport"
-	"github.com/dploda/dploda/internal/statedir"
+	"github.com/dploda/dploda/internal/command/lobby"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/network/sites/transport"
+	"github.com/dploda/dploda/internal/run/keystore"
+	"github.com/dploda/dploda/internal/run/setup/agreement"
+	"github.com/dploda/dploda/internal/run/statedir"
 )
 
 type approveFlags struct {

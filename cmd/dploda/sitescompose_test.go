@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/setup/draft"
-	"github.com/dploda/dploda/internal/sites/lobby"
+	"github.com/dploda/dploda/internal/command/lobby"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/run/setup/draft"
 )
 
 // YAML ends a line at a carriage return, and its writer does not.

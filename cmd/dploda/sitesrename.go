@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/sites/lobby"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/command/lobby"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 func newSitesRename() *cobra.Command {

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/display/terminal"
+	sitetrial "github.com/dploda/dploda/internal/command/chaos/trial"
+	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/network/freeport"
-	sitetrial "github.com/dploda/dploda/internal/sites/trial"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 func newSitesTrial() *cobra.Command {

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/dp/ledger"
-	sitetrial "github.com/dploda/dploda/internal/sites/trial"
-	"github.com/dploda/dploda/internal/statedir"
+	sitetrial "github.com/dploda/dploda/internal/command/chaos/trial"
+	"github.com/dploda/dploda/internal/run/statedir"
 )
 
 // farSites are a trial's sites across a wan.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/sites/keystore"
-	"github.com/dploda/dploda/internal/sites/transport"
-	"github.com/dploda/dploda/internal/statedir"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/network/sites/transport"
+	"github.com/dploda/dploda/internal/run/keystore"
+	"github.com/dploda/dploda/internal/run/statedir"
 )
 
 // withdrawTimeout bounds the wait for the relay.

@@ -12,9 +12,9 @@ import (
 	"golang.org/x/term"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/process/clock"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/system/clock"
+	"github.com/dploda/dploda/internal/system/watch"
 )
 
 // watchEvery is how often --watch and --wait look.

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/drawn"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/inputs/drawn"
+	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
 

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 func newStop() *cobra.Command {

@@ -9,9 +9,9 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/statedir"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/run/statedir"
 )
 
 // earlierJobs refuses a config that the cluster is carrying out or has spent something on. It returns

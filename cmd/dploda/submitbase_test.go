@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/replica/jobs"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/model/pretrained"
 )

@@ -11,13 +11,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/display/owner"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/owner"
+	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/runner/rundata"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/run/runner/rundata"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // checkImages asks every machine for a job's images, and refuses a job that could not run. Where

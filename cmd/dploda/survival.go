@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 )
 
 // survival says whether a job that needs so many workers goes on when any one machine dies.

@@ -19,10 +19,10 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/dp/sampler"
-	"github.com/dploda/dploda/internal/drawn"
+	"github.com/dploda/dploda/internal/inputs/drawn"
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // tap is whoever runs the message bus: it sees every message as the bus does.

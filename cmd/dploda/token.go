@@ -11,7 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 )
 
 func newToken() *cobra.Command {

@@ -15,11 +15,11 @@ import (
 
 	"github.com/dploda/dploda/internal/cluster"
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/demo"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/command/demo"
+	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/network/loopback"
-	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/system/clock"
 )
 
 const mostTrialWorkers = 64

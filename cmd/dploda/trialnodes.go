@@ -17,8 +17,8 @@ import (
 
 	"github.com/dploda/dploda/internal/cluster"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/process/clock"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/clock"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // trial is a cluster of child processes.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/stored/misread"
+	"github.com/dploda/dploda/internal/method/stored/misread"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/privacy"
 )

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/dploda/dploda/internal/setup/draft"
+	"github.com/dploda/dploda/internal/run/setup/draft"
 )
 
 // readingFlags say what is read and who is protected. Whoever repeats one means both values, as with --label.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 // releasedVariable names the program of the previous release.

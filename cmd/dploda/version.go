@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/process/buildinfo"
-	"github.com/dploda/dploda/internal/statedir"
+	"github.com/dploda/dploda/internal/run/statedir"
+	"github.com/dploda/dploda/internal/system/buildinfo"
 )
 
 func newVersion() *cobra.Command {

@@ -10,9 +10,9 @@ import (
 
 	"github.com/dploda/dploda/internal/cluster"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/process/logs"
-	"github.com/dploda/dploda/internal/runner/tasks"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/run/runner/tasks"
+	"github.com/dploda/dploda/internal/system/logs"
 )
 
 func newWorker() *cobra.Command {

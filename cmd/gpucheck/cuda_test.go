@@ -16,7 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/device/cuda"
 	"github.com/dploda/dploda/internal/device/cuda/driver"
 	"github.com/dploda/dploda/internal/device/cuda/emulation"
-	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/model/adapter"
 )
 

@@ -8,9 +8,9 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/device/cuda"
+	"github.com/dploda/dploda/internal/device/numeric/resample"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/nn/vit"
-	"github.com/dploda/dploda/internal/numeric/resample"
 )
 
 // encoderErrors are relative to the norms of the processor's results.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/bench"
 	"github.com/dploda/dploda/internal/device/cuda"
 )
 

@@ -40,7 +40,7 @@ func TestLinks(t *testing.T) {
 	}
 	for pkg := range strings.Lines(string(out)) {
 		pkg = strings.TrimSpace(pkg)
-		for _, heavy := range []string{"net/http", "nats", "raft", "plot", "cobra", "prometheus", "dploda/internal/runner", "dploda/internal/cluster/api"} {
+		for _, heavy := range []string{"net/http", "nats", "raft", "plot", "cobra", "prometheus", "dploda/internal/run/runner", "dploda/internal/cluster/api"} {
 			if strings.Contains(pkg, heavy) {
 				t.Errorf("gpucheck links %s", pkg)
 			}

@@ -8,7 +8,7 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/unet"
@@ -50,7 +50,7 @@ func cifar() net {
 	return net{name: "cifar", config: c, image: device.Shape{C: 3, H: 32, W: 32}, unshuffle: 1, rank: 8, batch: 2048, copies: 8}.sized()
 }
 
-// mnist is a run on builtin:omniglot, and demo internal/audit/specimen/specimen.yaml: one network, other steps.
+// mnist is a run on builtin:omniglot, and demo internal/command/audit/specimen/specimen.yaml: one network, other steps.
 func mnist() net {
 	c := unet.Defaults()
 	c.BlockOutChannels, c.LayersPerBlock, c.NormNumGroups, c.AttentionHeadDim = []int{32, 64}, 1, 8, 64

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dploda/dploda/internal/bench"
+	"github.com/dploda/dploda/internal/device/bench"
 	"github.com/dploda/dploda/internal/device/cuda"
 	"github.com/dploda/dploda/internal/device/cuda/driver"
 )

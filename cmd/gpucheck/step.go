@@ -10,7 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/device/cuda"
-	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/internal/phase/task"
 )
 
 // agreement is how near the sum of a step's clipped gradients is to the processor's.

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/numeric/optim"
 	"github.com/dploda/dploda/internal/nn/batch"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/numeric/optim"
-	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/model/diffusion"
 )
 

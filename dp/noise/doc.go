@@ -53,5 +53,5 @@
 //
 // Half a million coordinates take 11.5 ms of one thread of an AMD Zen 4, 1.5 % of a step
 // of the demo's network on 512 images, and are drawn while the workers compute
-// (go test ./internal/runner -run - -bench NoiseOfAStep).
+// (go test ./internal/run/runner -run - -bench NoiseOfAStep).
 package noise

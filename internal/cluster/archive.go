@@ -12,10 +12,10 @@ import (
 	"sync"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/internal/cluster/blobs"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/process/clock"
-	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/replica/blobs"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/system/clock"
 )
 
 // A stage's archive is replicated in chunks. The log names the last one, which lists the hashes of

@@ -10,7 +10,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/internal/format/rundir"
 )
 
 func TestALargeArchiveIsFetchedAndAdoptedInChunks(t *testing.T) {

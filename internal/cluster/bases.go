@@ -6,11 +6,11 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/coordinator"
-	"github.com/dploda/dploda/internal/cluster/bases"
-	"github.com/dploda/dploda/internal/cluster/blobs"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/format/bases"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/replica/blobs"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/system/clock"
 )
 
 // baseStore keeps the public models that jobs name by their hashes. Their pieces are replicated, and

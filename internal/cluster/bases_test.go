@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/internal/cluster/bases"
-	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/format/bases"
+	"github.com/dploda/dploda/internal/replica/jobs"
 	"github.com/dploda/dploda/model/pretrained"
 )
 

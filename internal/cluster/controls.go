@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/crew"
-	"github.com/dploda/dploda/internal/statedir"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/run/crew"
+	"github.com/dploda/dploda/internal/run/statedir"
 )
 
 // controls carries out the operators' changes to the queue and the ledger.

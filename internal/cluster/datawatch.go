@@ -10,8 +10,8 @@ import (
 	"sync"
 
 	"github.com/dploda/dploda/coordinator"
-	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 // dataWatch looks whether the folders of images are there that jobs need, or may need.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/peer"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/replica/peer"
 )
 
 // Enrolment says how a worker comes to its identity.

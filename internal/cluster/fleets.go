@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator"
-	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/fleet/natsfleet"
 	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 // fleets keeps one fleet of workers while this coordinator leads: at work on a job, or in the lobby,

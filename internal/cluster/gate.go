@@ -13,9 +13,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/cluster/replica"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/replica"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 // evictRequest bounds the request that records an eviction. It delays the bus's next alarm.

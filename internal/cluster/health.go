@@ -8,9 +8,9 @@ import (
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator"
-	"github.com/dploda/dploda/internal/cluster/blobs"
-	"github.com/dploda/dploda/internal/cluster/replica"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/replica"
+	"github.com/dploda/dploda/internal/replica/blobs"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 const (

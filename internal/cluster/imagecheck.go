@@ -12,16 +12,16 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/cluster/replica"
-	"github.com/dploda/dploda/internal/crew"
-	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/fleet/natsfleet"
+	"github.com/dploda/dploda/internal/format/owner"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/process/safeguard"
-	"github.com/dploda/dploda/internal/runner/rundata"
-	"github.com/dploda/dploda/internal/statedir"
+	"github.com/dploda/dploda/internal/replica"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/run/crew"
+	"github.com/dploda/dploda/internal/run/runner/rundata"
+	"github.com/dploda/dploda/internal/run/statedir"
+	"github.com/dploda/dploda/internal/system/safeguard"
 )
 
 const (

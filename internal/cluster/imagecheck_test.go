@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 func TestEveryMachineIsAskedForTheImages(t *testing.T) {

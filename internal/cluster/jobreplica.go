@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/crew"
 	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/fleet/natsfleet"
-	"github.com/dploda/dploda/internal/process/clock"
-	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/run/crew"
+	"github.com/dploda/dploda/internal/system/clock"
 )
 
 // jobReplica is this coordinator as one of those that carry a job out. It implements crew.Replica.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/fleet/natsfleet"
+	"github.com/dploda/dploda/internal/inputs/config"
 )
 
 // Workers with different kinds of device round differently. A run takes them all, and its core

@@ -13,14 +13,14 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/fleet/natsfleet"
 	"github.com/dploda/dploda/internal/network/bus"
-	"github.com/dploda/dploda/internal/process/clock"
-	"github.com/dploda/dploda/internal/runner/tasks"
+	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/run/runner/tasks"
+	"github.com/dploda/dploda/internal/system/clock"
 	"github.com/dploda/dploda/internal/testkit/testtier"
-	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/worker"
 )
 

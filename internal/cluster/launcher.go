@@ -11,12 +11,12 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/inputs"
-	"github.com/dploda/dploda/internal/pretraining"
-	"github.com/dploda/dploda/internal/report/page"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/run/pretraining"
+	"github.com/dploda/dploda/internal/run/report/page"
+	"github.com/dploda/dploda/internal/run/runner"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/peer"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/process/clock"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/replica/peer"
+	"github.com/dploda/dploda/internal/system/clock"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // MachineOptions say how a machine serves the cluster that its folder belongs to.

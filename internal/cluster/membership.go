@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/replica"
-	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/replica"
+	"github.com/dploda/dploda/internal/system/clock"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/peer"
 	"github.com/dploda/dploda/internal/network/freeport"
+	"github.com/dploda/dploda/internal/replica/peer"
 )
 
 // again starts a coordinator that was stopped, with a change of its flags.

@@ -12,10 +12,10 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/network/freeport"
+	"github.com/dploda/dploda/internal/replica/jobs"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/cluster/peer"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/report/page"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/replica/peer"
+	"github.com/dploda/dploda/internal/run/report/page"
 )
 
 // node is a running coordinator. It only connects the parts, and runs their loops.

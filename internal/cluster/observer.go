@@ -7,10 +7,10 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/report/page"
-	"github.com/dploda/dploda/internal/storage/rundir"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/run/report/page"
+	"github.com/dploda/dploda/internal/system/watch"
 )
 
 // leaderStages are the stages of a run that only the leader carries out, in their order.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/replica"
-	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/replica"
+	"github.com/dploda/dploda/internal/system/clock"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/report/page"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/run/report/page"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/report/page"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/run/report/page"
+	"github.com/dploda/dploda/internal/system/watch"
 )
 
 // TestPagesOfAClusterAndItsJobs: what runs, what became of the others and what is missing; of a job

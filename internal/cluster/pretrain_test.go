@@ -10,11 +10,11 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/inputs"
-	"github.com/dploda/dploda/internal/pretraining"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/run/pretraining"
+	"github.com/dploda/dploda/internal/system/watch"
 )
 
 const publicConfig = `

@@ -12,10 +12,10 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/cluster/peer"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/report/page"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/replica/peer"
+	"github.com/dploda/dploda/internal/run/report/page"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/network/admin"
-	"github.com/dploda/dploda/internal/report/page"
-	"github.com/dploda/dploda/internal/storage/rundir"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/run/report/page"
+	"github.com/dploda/dploda/internal/system/watch"
 )
 
 // TestANewLeaderShowsWhereTheJobWas until it has come further itself.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/crew"
 	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/run/crew"
 	"github.com/dploda/dploda/worker"
 )
 

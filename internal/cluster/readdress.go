@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/coordinator"
-	"github.com/dploda/dploda/internal/cluster/peer"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/replica/peer"
 )
 
 // Moved is where a coordinator was reached, and is now.

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/network/freeport"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/replica/jobs"
 	"github.com/dploda/dploda/worker"
 )
 

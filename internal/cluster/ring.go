@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // Links are what a ring's chunks can travel over, by --link of the coordinators.

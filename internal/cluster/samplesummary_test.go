@@ -12,9 +12,9 @@ import (
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator"
-	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/network/bus"
-	"github.com/dploda/dploda/internal/process/safeguard"
-	"github.com/dploda/dploda/internal/statedir"
-	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/run/statedir"
+	"github.com/dploda/dploda/internal/system/safeguard"
 )
 
 const (

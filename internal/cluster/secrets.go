@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/cluster/replica"
-	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/replica"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/system/clock"
 )
 
 // secretKeeper keeps this replica's private files right, whatever job runs. It destroys the secrets

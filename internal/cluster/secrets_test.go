@@ -10,7 +10,7 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 // openSite is the state folder of a site whose run was begun and is not over.

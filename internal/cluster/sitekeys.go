@@ -7,10 +7,10 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/sites"
-	"github.com/dploda/dploda/internal/sites/keystore"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/network/sites"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/run/keystore"
 )
 
 // siteKeys implements api.SiteKeys.

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/sites"
+	"github.com/dploda/dploda/internal/network/sites"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 func TestASiteKeyIsOnlyForARunThatIsBeingProposed(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // siteNATS is the site's own NATS servers as a bus.Managed. They know nothing of evictions, so the

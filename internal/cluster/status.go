@@ -9,10 +9,10 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/cluster/replica"
 	"github.com/dploda/dploda/internal/network/admin"
-	"github.com/dploda/dploda/internal/report/page"
+	"github.com/dploda/dploda/internal/replica"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/run/report/page"
 )
 
 // catchUpTime is how long a replica that is back may lag without a warning: hashicorp/raft backs

@@ -9,7 +9,7 @@ import (
 
 	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/fleet/natsfleet"
-	"github.com/dploda/dploda/internal/process/buildinfo"
+	"github.com/dploda/dploda/internal/system/buildinfo"
 )
 
 func TestTwoFullDisksAreTwoLines(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/cluster/replica"
-	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/replica"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/system/clock"
 )
 
 // attempt records whether this coordinator has the inputs of the running job: its images and its base.

@@ -9,9 +9,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/network/freeport"
+	"github.com/dploda/dploda/internal/replica/jobs"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 

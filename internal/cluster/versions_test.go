@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/cluster/peer"
-	"github.com/dploda/dploda/internal/cluster/replica"
+	"github.com/dploda/dploda/internal/replica"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/replica/peer"
 )
 
 // previousFollower passes for the previous release. It starts no election, however busy the machine is.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/system/clock"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/replica/jobs"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 

@@ -10,16 +10,16 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/peer"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/network/admin"
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/process/buildinfo"
-	"github.com/dploda/dploda/internal/process/clock"
-	"github.com/dploda/dploda/internal/runner/tasks"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/replica/peer"
+	"github.com/dploda/dploda/internal/run/runner/tasks"
+	"github.com/dploda/dploda/internal/system/buildinfo"
+	"github.com/dploda/dploda/internal/system/clock"
 	"github.com/dploda/dploda/worker"
 )
 

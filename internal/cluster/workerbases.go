@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/bases"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/format/bases"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // DefaultBaseLimit is how many bytes of bases a worker keeps besides the one that

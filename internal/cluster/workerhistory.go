@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/process/clock"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/clock"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 const (

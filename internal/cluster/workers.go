@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/cluster/api"
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/fleet/natsfleet"
-	"github.com/dploda/dploda/internal/process/buildinfo"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/system/buildinfo"
 )
 
 // This file answers questions about the workers of the current fleet.

@@ -3,8 +3,8 @@ package device
 import (
 	"slices"
 
+	"github.com/dploda/dploda/internal/device/numeric/logistic"
 	"github.com/dploda/dploda/internal/device/texture"
-	"github.com/dploda/dploda/internal/numeric/logistic"
 )
 
 // These ops steer images by gradient descent.

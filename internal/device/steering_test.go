@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/internal/device/numeric/logistic"
 	"github.com/dploda/dploda/internal/device/texture"
-	"github.com/dploda/dploda/internal/numeric/logistic"
 )
 
 // steered has the inputs of a step on grey images of 4x5 pixels.

@@ -3,7 +3,7 @@ package device
 import "unsafe"
 
 // Warp decodes and augments an image. Pixels has its bytes, which stand for -1 to 1, and Map is a
-// [github.com/dploda/dploda/internal/numeric/warp.Similarity].
+// [github.com/dploda/dploda/internal/device/numeric/warp.Similarity].
 type Warp struct{ Y, Pixels, Map Value }
 
 // WarpedInput is an image that [SetBytes] sets, under the map {4,1,1}. Its upload is a quarter of an [Builder.Input]'s.

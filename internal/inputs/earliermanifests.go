@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // earlierPrefix begins the names under which a manifest's earlier versions are kept.

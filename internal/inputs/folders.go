@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // This file decides which data folder counts. It is the first of these that is set:

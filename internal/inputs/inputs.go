@@ -11,16 +11,16 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	_ "github.com/dploda/dploda/dataset/formats" // workbooks and Parquet files
-	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/data/annotation"
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/data/problem"
-	"github.com/dploda/dploda/internal/display/owner"
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/drawn"
-	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/internal/stored/misread"
+	"github.com/dploda/dploda/internal/format/owner"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/inputs/drawn"
+	"github.com/dploda/dploda/internal/method/stored/misread"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // Train opens the images to train on. folder, if given, takes the place of

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/inputs/config"
 )
 
 // TestFolderIsHereOrBesideTheConfig: a config may be given from anywhere, and who is refused

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/data/regions"
+	"github.com/dploda/dploda/internal/inputs/config"
 )
 
 // AsJoint returns a site's images with the classes, labels and kinds of region of its joint run.

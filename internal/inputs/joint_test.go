@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/data/regions"
+	"github.com/dploda/dploda/internal/inputs/config"
 )
 
 type annotated struct {

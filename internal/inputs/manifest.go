@@ -5,8 +5,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // ManifestFile is where the manifest of a config lies, "" if it has none.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/inputs/config"
 )
 
 // TestManifestsReadAsTheirLayouts: whatever a private run accepts, it reads the same through a manifest.

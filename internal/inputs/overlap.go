@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/display/owner"
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/storage/tags"
+	"github.com/dploda/dploda/internal/data/tags"
+	"github.com/dploda/dploda/internal/format/owner"
+	"github.com/dploda/dploda/internal/format/terminal"
 )
 
 // NameOverlap tells the owner which images were refused because another data domain or ledger has them.

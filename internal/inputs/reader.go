@@ -2,7 +2,7 @@ package inputs
 
 import (
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/inputs/config"
 )
 
 // Reader opens the images of configs.

@@ -6,9 +6,9 @@ import (
 	"os"
 	"runtime"
 
-	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/internal/section"
-	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/internal/phase/sampler"
+	"github.com/dploda/dploda/internal/phase/section"
+	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/model/unet"
 )

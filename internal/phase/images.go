@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/numeric/resample"
+	"github.com/dploda/dploda/internal/device/numeric/resample"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/pretrained"
 )

@@ -5,8 +5,8 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/statistics"
-	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/internal/phase/statistics"
+	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/worker"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/dploda/dploda/internal/device/numeric/fmath"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/numeric/fmath"
 )
 
 // Range is a range of timesteps [From, To).

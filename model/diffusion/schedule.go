@@ -11,7 +11,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/dploda/dploda/internal/numeric/fmath"
+	"github.com/dploda/dploda/internal/device/numeric/fmath"
 )
 
 // Schedule names a noise schedule, as diffusers' beta_schedule does.

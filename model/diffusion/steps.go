@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
-	"github.com/dploda/dploda/internal/numeric/fmath"
+	"github.com/dploda/dploda/internal/device/numeric/fmath"
 )
 
 // Kind names a sampler.

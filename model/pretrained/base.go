@@ -15,12 +15,12 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/dploda/dploda/internal/cluster/bases"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/nn/autoencoder"
+	"github.com/dploda/dploda/internal/format/bases"
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/encoder"
-	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
+	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/unet"
 )

@@ -4,10 +4,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/dploda/dploda/internal/cluster/bases"
+	"github.com/dploda/dploda/internal/format/bases"
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/diffusers"
-	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/model/unet"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/cluster/bases"
+	"github.com/dploda/dploda/internal/format/bases"
 	"github.com/dploda/dploda/model/unet"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // findScheduler returns the path of the scheduler_config.json that belongs to a network, or "".

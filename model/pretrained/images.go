@@ -9,8 +9,8 @@ import (
 	"unicode"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/encoder"
-	"github.com/dploda/dploda/internal/safetensors"
 )
 
 // PublicImages are a pool of public images that a base brings along. Runs may hand some of

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/nn/encoder"
-	"github.com/dploda/dploda/internal/safetensors"
 )
 
 // noise are random grey images of two classes.

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/nn/autoencoder"
+	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/unet"
 )
 

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/model/unet"
 )
 

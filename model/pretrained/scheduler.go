@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/model/diffusion"
 )
 

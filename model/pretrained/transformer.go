@@ -5,10 +5,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/dploda/dploda/internal/cluster/bases"
+	"github.com/dploda/dploda/internal/format/bases"
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/vit"
-	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // OpenTransformer is Open for the folder of the guide's encoder, which travels as a base does. It is

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/model/unet"
 )
 

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/diffusers"
-	"github.com/dploda/dploda/internal/safetensors"
 )
 
 // The files of a base model's folder, as diffusers names them.

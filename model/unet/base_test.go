@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/unet"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"gorgonia.org/tensor"
 
-	"github.com/dploda/dploda/internal/numeric/tensors"
-	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/internal/device/numeric/tensors"
+	"github.com/dploda/dploda/internal/format/safetensors"
 )
 
 // Dense is Tensor with its dimensions. It has the base's memory: what is written to it is the

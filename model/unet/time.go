@@ -3,7 +3,7 @@ package unet
 import (
 	"math"
 
-	"github.com/dploda/dploda/internal/numeric/fmath"
+	"github.com/dploda/dploda/internal/device/numeric/fmath"
 )
 
 // maxTimesteps bounds T so that the sines' arguments stay in fmath's range.

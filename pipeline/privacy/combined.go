@@ -7,7 +7,7 @@ import (
 	"slices"
 	"text/template"
 
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // CombinedFormat is the version of a Combined statement.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 )
 
 func TestALedgerNamesTheSitesAndEpsilonByItsOwnShare(t *testing.T) {

@@ -15,9 +15,9 @@ import (
 
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/format/jsonfile"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // Verification is a privacy statement held against the ledger that it names.

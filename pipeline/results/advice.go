@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/section"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/phase/section"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/section"
+	"github.com/dploda/dploda/internal/phase/section"
 )
 
 func TestTheScoreComesFirstWithChanceAndAdvice(t *testing.T) {

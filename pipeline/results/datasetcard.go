@@ -12,10 +12,10 @@ import (
 	"strconv"
 	"text/template"
 
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/format/images"
-	"github.com/dploda/dploda/internal/regions"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/data/images"
+	"github.com/dploda/dploda/internal/data/regions"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // DatasetCardFile is the name by which the Hugging Face Hub and its library find a data set card.

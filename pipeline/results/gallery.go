@@ -4,7 +4,7 @@ import (
 	"html/template"
 	"slices"
 
-	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/data/images"
 )
 
 // Gallery is the first images of each class, for a page. Each is an element of its own, so that

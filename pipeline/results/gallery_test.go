@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/data/images"
+	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/regions"
 )
 
 // noiseOf are n colour images that cannot be compressed, of the classes in turn.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 )
 
 // History is how a run went. Its counts are those of the process, or coordinator, that wrote the report.

@@ -11,10 +11,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dploda/dploda/internal/display/charts"
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/format/images"
-	"github.com/dploda/dploda/internal/section"
+	"github.com/dploda/dploda/internal/data/images"
+	"github.com/dploda/dploda/internal/format/charts"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/phase/section"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/display/charts"
-	"github.com/dploda/dploda/internal/section"
+	"github.com/dploda/dploda/internal/format/charts"
+	"github.com/dploda/dploda/internal/phase/section"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 

@@ -1,6 +1,6 @@
 package results
 
-import "github.com/dploda/dploda/internal/sampler"
+import "github.com/dploda/dploda/internal/phase/sampler"
 
 // A Recipe, in the metadata of adapter.safetensors, says how to sample as the run did. The others are its parts,
 // and the credit for public images.

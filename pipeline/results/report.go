@@ -10,9 +10,9 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/dploda/dploda/internal/display/charts"
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/section"
+	"github.com/dploda/dploda/internal/format/charts"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/phase/section"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/format/jsonfile"
-	"github.com/dploda/dploda/internal/regions"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // Sampled is sample.json: what was drawn, and from what. The images are a

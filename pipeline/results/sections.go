@@ -1,6 +1,6 @@
 package results
 
-import "github.com/dploda/dploda/internal/section"
+import "github.com/dploda/dploda/internal/phase/section"
 
 // The parts of a [Report] that the run's phases fill in.
 type (

@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/internal/format/jsonfile"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 

@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/nn/vit"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

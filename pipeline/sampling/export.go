@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/internal/storage/rundir"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/phase/sampler"
+	"github.com/dploda/dploda/internal/system/disk"
+	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/pretrained"
 )

@@ -13,10 +13,10 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/parts"
-	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/phase/parts"
+	"github.com/dploda/dploda/internal/phase/sampler"
+	"github.com/dploda/dploda/internal/system/disk"
+	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

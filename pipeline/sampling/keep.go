@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/dploda/dploda/internal/parts"
-	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/phase/parts"
+	"github.com/dploda/dploda/internal/phase/sampler"
+	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

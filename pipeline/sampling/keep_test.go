@@ -9,8 +9,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dploda/dploda/internal/parts"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/phase/parts"
+	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

@@ -11,14 +11,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/data/images"
+	"github.com/dploda/dploda/internal/data/regions"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/regions"
-	"github.com/dploda/dploda/internal/runplan"
-	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/phase/sampler"
+	"github.com/dploda/dploda/internal/run/runplan"
+	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/internal/storage/rundir"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/system/disk"
+	"github.com/dploda/dploda/internal/system/watch"
 )
 
 // A whole sampling holds the folder's lock throughout. A shard holds it only while it begins and

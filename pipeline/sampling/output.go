@@ -11,12 +11,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/format/images"
-	"github.com/dploda/dploda/internal/parts"
-	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/data/images"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/phase/parts"
+	"github.com/dploda/dploda/internal/phase/sampler"
+	"github.com/dploda/dploda/internal/system/disk"
+	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
-	"github.com/dploda/dploda/internal/format/images"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/data/images"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // FormatParquet is samples.parquet: all images in one file, as Hugging Face datasets stores them.

@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/phase/sampler"
 )
 
 // planPool divides the images among the classes, and each class's among the runs.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/pipeline/results"
 )

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/format/images"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/data/images"
+	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/parts"
-	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/phase/parts"
+	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	_ "github.com/dploda/dploda/dataset/formats"
-	"github.com/dploda/dploda/internal/format/images"
-	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/data/images"
+	"github.com/dploda/dploda/internal/data/regions"
 )
 
 // drawnMasks are those in a sampled folder, or its filled boxes, in the order of the images.

@@ -12,14 +12,14 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/images"
+	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/format/images"
-	"github.com/dploda/dploda/internal/regions"
-	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/phase/sampler"
+	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

@@ -14,10 +14,10 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/checkpoint"
+	"github.com/dploda/dploda/internal/data/images"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/device/cpu"
-	"github.com/dploda/dploda/internal/format/images"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/internal/storage/rundir"
-	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/system/disk"
+	"github.com/dploda/dploda/internal/system/watch"
 )
 
 // Shard is one of Count processes that draw into the same folder. The last to end writes the formats.

@@ -13,13 +13,13 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/data/images"
+	"github.com/dploda/dploda/internal/inputs/public"
 	"github.com/dploda/dploda/internal/nn/classifier"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/nn/encoder"
-	"github.com/dploda/dploda/internal/public"
-	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/phase/sampler"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // SteerOptions say which public images are given to a run's steering.

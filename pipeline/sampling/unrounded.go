@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/format/dicomfile"
-	"github.com/dploda/dploda/internal/format/images"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/data/dicomfile"
+	"github.com/dploda/dploda/internal/data/images"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/results"
 )

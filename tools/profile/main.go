@@ -25,11 +25,11 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/runner"
-	"github.com/dploda/dploda/internal/runner/tasks"
-	"github.com/dploda/dploda/internal/setup/draft"
-	"github.com/dploda/dploda/internal/statedir"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/run/runner"
+	"github.com/dploda/dploda/internal/run/runner/tasks"
+	"github.com/dploda/dploda/internal/run/setup/draft"
+	"github.com/dploda/dploda/internal/run/statedir"
 )
 
 // folderVariable tells a child process, and its workers, the folder of their measurement.

@@ -6,7 +6,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/dploda/dploda/internal/display/plots"
+	"github.com/dploda/dploda/internal/format/plots"
 )
 
 // drawCurves plots each generator's accuracy against its steps, from the reports beside the named file.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/dploda/dploda/internal/display/plots"
+	"github.com/dploda/dploda/internal/format/plots"
 )
 
 func TestThePagesAgreeWithTheReports(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/display/plots"
+	"github.com/dploda/dploda/internal/format/plots"
 )
 
 // drawSizes plots accuracy against the number of images, from the records of tools/paper.py beside SET.svg.

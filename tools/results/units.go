@@ -5,7 +5,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/dploda/dploda/internal/display/plots"
+	"github.com/dploda/dploda/internal/format/plots"
 )
 
 // drawUnits plots accuracy against the number of units, from the records of tools/guard.py beside SET.svg.

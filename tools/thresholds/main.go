@@ -20,9 +20,9 @@ var sections = []struct {
 	title    string
 	patterns []string
 }{
-	{"Budget and time", []string{"setup/draft/budget.go", "setup/draft/allocation.go", "setup/draft/encoder.go", "setup/draft/gradients.go", "setup/draft/loda.go", "setup/draft/methods.go", "phase/*.go", "setup/forecast/verdict.go"}},
+	{"Budget and time", []string{"run/setup/draft/budget.go", "run/setup/draft/allocation.go", "run/setup/draft/encoder.go", "run/setup/draft/gradients.go", "run/setup/draft/loda.go", "run/setup/draft/methods.go", "phase/*.go", "run/setup/forecast/verdict.go"}},
 	{"Mixture", []string{"phase/clipped/*.go", "phase/effects/*.go", "method/labels/*.go", "method/mixture/*.go", "method/mixture/blob/*.go", "method/mixture/finding/*.go", "method/mixture/layout/*.go", "method/mixture/pose/*.go"}},
-	{"Guide and steering", []string{"method/guide/*.go", "statistics/*.go", "statistics/*/*.go"}},
+	{"Guide and steering", []string{"method/guide/*.go", "phase/statistics/*.go", "phase/statistics/*/*.go"}},
 	{"Regions", []string{"method/region/*.go", "method/region/outline/*.go"}},
 	{"Score", []string{"method/score/*.go"}},
 }

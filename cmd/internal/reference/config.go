@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/inputs/config"
 )
 
 // configFile is one of the three kinds of config.

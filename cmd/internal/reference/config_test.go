@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/inputs/config"
 )
 
 func TestEveryKeyIsDescribedByASentence(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/inputs/config"
 )
 
 var variableName = regexp.MustCompile(`^[A-Z][A-Z0-9_]+$`)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/inputs/config"
 )
 
 // example is a valid config, in which one value at a time is made impossible.

@@ -64,7 +64,7 @@ func (s *source) add(pkg string, file *ast.File) {
 			s.addGetenv(d)
 		case *ast.GenDecl:
 			for _, spec := range d.Specs {
-				if t, ok := spec.(*ast.TypeSpec); ok && pkg == "internal/config" {
+				if t, ok := spec.(*ast.TypeSpec); ok && pkg == "internal/inputs/config" {
 					s.addType(t, oneLine(d.Doc))
 				}
 				if v, ok := spec.(*ast.ValueSpec); ok && d.Tok == token.CONST && len(v.Values) == 1 && literal(v.Values[0]) != "" {

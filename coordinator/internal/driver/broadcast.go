@@ -7,7 +7,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/internal/fleet"
-	"github.com/dploda/dploda/internal/process/safeguard"
+	"github.com/dploda/dploda/internal/system/safeguard"
 )
 
 // broadcast is a released state on its way to the workers. The next step is planned

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // coordinatorsHeader lists all coordinators in every answer to a node with a certificate.

@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 func (h *handler) submit(r *http.Request, who certs.Peer, q SubmitRequest) (any, error) {

@@ -15,8 +15,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dploda/dploda/internal/process/buildinfo"
-	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/system/buildinfo"
+	"github.com/dploda/dploda/internal/system/clock"
 )
 
 const (

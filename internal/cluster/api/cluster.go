@@ -12,8 +12,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 // Cluster is the replica that a Handler speaks for. Its methods may be called at

@@ -13,9 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/process/buildinfo"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/system/buildinfo"
 )
 
 // Limits of a request.

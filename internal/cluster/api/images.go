@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/system/clock"
 )
 
 // ImageCheckRequest asks which machines hold the images of a job that is about to be submitted.

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 type fakeKeys struct{}

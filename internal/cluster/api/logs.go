@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/system/clock"
 )
 
 // Logs copies a job's log to w. With follow it goes on until the job ends, whichever

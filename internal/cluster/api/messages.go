@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/replica/jobs"
 	"slices"
 )
 

@@ -22,9 +22,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"github.com/dploda/dploda/internal/cluster/bases"
-	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/format/bases"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 // described is docs/openapi.yaml.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 // Duplicate returns the job among these that was asked for the same as q: one that has not

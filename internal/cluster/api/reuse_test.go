@@ -4,8 +4,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 // TestReuseQueuesOneJob: clients that ask at once, each with an id of its own, get one job.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/dploda/dploda/internal/cluster/jobs"
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
 // checkSource refuses to sample from a job that left no model, or whose base is gone.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/process/buildinfo"
+	"github.com/dploda/dploda/internal/system/buildinfo"
 )
 
 func TestRefusalsNameBothVersionsIfTheyDiffer(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/datadir"
+	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/data/testfiles"
 	"github.com/dploda/dploda/internal/format/arrays"
-	"github.com/dploda/dploda/internal/regions"
 )
 
 // read annotates a.png, of 50 x 40 pixels, at this size from the file of a format.

@@ -8,8 +8,8 @@ import (
 	"strconv"
 
 	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/format/arrays"
-	"github.com/dploda/dploda/internal/regions"
 )
 
 func (r *Reader) readNPY(m *Marks, _, file string) error {

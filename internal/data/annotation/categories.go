@@ -8,8 +8,8 @@ import (
 
 	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/data/problem"
+	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/data/table"
-	"github.com/dploda/dploda/internal/regions"
 )
 
 // Unnamed is the category of masks with one value, and begins the names of values that no file names.

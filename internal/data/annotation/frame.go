@@ -4,7 +4,7 @@ import (
 	"image"
 
 	"github.com/dploda/dploda/internal/data/codec"
-	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/data/regions"
 )
 
 // A Frame is the geometry of a transform: the part From of an image is scaled to To, of which the

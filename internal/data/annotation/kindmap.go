@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/data/regions"
 )
 
 // A kindMap turns the values in files into labels: 0, or 1 plus a kind.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/problem"
-	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/data/regions"
 )
 
 // Marks are an image's annotation as its files have it.

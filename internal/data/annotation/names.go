@@ -16,9 +16,9 @@ import (
 
 	"github.com/dploda/dploda/internal/data/archive"
 	"github.com/dploda/dploda/internal/data/readers"
+	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/data/table"
 	"github.com/dploda/dploda/internal/format/plaintext"
-	"github.com/dploda/dploda/internal/regions"
 )
 
 var (

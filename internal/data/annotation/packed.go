@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/data/regions"
 )
 
 // Packed is an annotation in few bytes: the label and length of each run of a mask, or the kind

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/data/codec"
-	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/data/regions"
 )
 
 // Annotate returns the annotation of each of the n slices that are read of an image. frame says what

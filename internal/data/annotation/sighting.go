@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/data/codec"
-	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/data/regions"
 )
 
 // A Sighting is what a survey notes of one image's marks. A run decides nothing by it.

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // Magic begins a file of images or of their summaries. Its number changes with the format and with

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/data/attributes"
 )
 
 type rows = map[string]attributes.Row

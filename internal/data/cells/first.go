@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/data/attributes"
 )
 
 // This file reads the cells of a table without data.table.version. Stored runs depend on it: do not correct it.

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/data/table"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // Dir is a data folder by the names of what is in it.

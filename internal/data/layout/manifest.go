@@ -12,11 +12,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/table"
 	"github.com/dploda/dploda/internal/format/plaintext"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // Entry is a line of a manifest: all that decides how one file is read.

@@ -11,7 +11,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // File is written from front to back and read at any place.

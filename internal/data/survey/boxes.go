@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/data/problem"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 )
 
 var (

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/data/cells"
 	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/table"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 )
 
 // labelColumn completes what the owner has declared of a column from its cells.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/data/testfiles"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/table"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 )
 
 // numbered matches a name up to the end of its first number. A minus counts only at the start.

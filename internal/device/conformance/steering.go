@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/logistic"
 	"github.com/dploda/dploda/internal/device/texture"
-	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/numeric/logistic"
 )
 
 var number = device.Shape{C: 1, H: 1, W: 1}

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/numeric/logistic"
 	"github.com/dploda/dploda/internal/device/texture"
-	"github.com/dploda/dploda/internal/numeric/logistic"
 )
 
 // resampled takes weighted means of each channel. weight is for an axis, 0 or 1, and two positions along it.

@@ -2,8 +2,8 @@ package cpu
 
 import (
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/numeric/warp"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/warp"
 )
 
 func (c *compiler) warp(o *device.Warp) step {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cuda/driver"
+	"github.com/dploda/dploda/internal/device/numeric/logistic"
 	"github.com/dploda/dploda/internal/device/texture"
-	"github.com/dploda/dploda/internal/numeric/logistic"
 )
 
 var steeredShape = device.Shape{C: 3, H: 4, W: 5}

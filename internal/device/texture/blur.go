@@ -4,8 +4,8 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
-	"github.com/dploda/dploda/internal/numeric/fmath"
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/fmath"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
 // Gaussian returns, for each pixel of an output along one axis, the weights of the input's. Their standard

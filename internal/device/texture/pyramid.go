@@ -7,7 +7,7 @@ package texture
 import (
 	"slices"
 
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
 // The channels that describe a pixel of a level.

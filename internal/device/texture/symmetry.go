@@ -3,8 +3,8 @@ package texture
 import (
 	"slices"
 
-	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/numeric/shrinkage"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/shrinkage"
 )
 
 // A mirror maps coordinates whose origin is the middle of a plane.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/dploda/dploda/internal/fleet"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 var _ fleet.Measured = (*Fleet)(nil)

@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/fleet/natsfleet"
 	"github.com/dploda/dploda/internal/network/seal"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 	"github.com/dploda/dploda/ringallreduce"
 	"github.com/dploda/dploda/worker"
 )

@@ -13,8 +13,8 @@ import (
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/network/seal"
-	"github.com/dploda/dploda/internal/process/clock"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/system/clock"
 )
 
 // member is one session of a worker, from its Hello on.

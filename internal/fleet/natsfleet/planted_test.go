@@ -23,10 +23,10 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/fleet/natsfleet"
 	"github.com/dploda/dploda/internal/network/bus"
-	"github.com/dploda/dploda/internal/storage/tags"
 	"github.com/dploda/dploda/ringallreduce"
 	"github.com/dploda/dploda/worker"
 )

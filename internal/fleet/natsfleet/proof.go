@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"github.com/dploda/dploda/internal/network/seal"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // Admission is the proof of possession that a private job asks of its workers.

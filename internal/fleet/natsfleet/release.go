@@ -8,7 +8,7 @@ import (
 
 	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/network/seal"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // window is how many parts may be under way before the slowest receiver has

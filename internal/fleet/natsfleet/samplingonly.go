@@ -3,7 +3,7 @@ package natsfleet
 import (
 	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/network/seal"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // A sampling-only worker is not trusted. It gets Options.SamplingJob, releases marked Shared and

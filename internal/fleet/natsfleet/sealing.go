@@ -5,7 +5,7 @@ import (
 
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/network/seal"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // mostPrekeys is how many unused prekeys of a worker are kept; it sends far fewer.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/fleet/workqueue"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // mostFailures is how often workers may fail at a piece of work before it is

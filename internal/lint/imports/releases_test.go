@@ -25,7 +25,7 @@ func releaseNames(t *testing.T, root string) *regexp.Regexp {
 	return regexp.MustCompile(pattern)
 }
 
-// What a release stored otherwise is converted in internal/stored. All other code says what a file has or lacks.
+// What a release stored otherwise is converted in internal/method/stored. All other code says what a file has or lacks.
 func TestOnlyPackageStoredNamesARelease(t *testing.T) {
 	root := filepath.Join("..", "..", "..")
 	names := releaseNames(t, root)
@@ -41,7 +41,7 @@ func TestOnlyPackageStoredNamesARelease(t *testing.T) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && (path == "internal/stored" || d.Name() == "testdata" || path != "." && d.Name()[0] == '.'):
+		case d.IsDir() && (path == "internal/method/stored" || d.Name() == "testdata" || path != "." && d.Name()[0] == '.'):
 			return fs.SkipDir
 		case !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
 			return nil
@@ -49,7 +49,7 @@ func TestOnlyPackageStoredNamesARelease(t *testing.T) {
 		source, err := os.ReadFile(filepath.Join(root, path))
 		for line := range strings.Lines(string(source)) {
 			if strings.ContainsAny(line, "0123456789") && names.MatchString(line) {
-				t.Errorf("%s names a release, which only internal/stored may: %s", path, strings.TrimSpace(line))
+				t.Errorf("%s names a release, which only internal/method/stored may: %s", path, strings.TrimSpace(line))
 			}
 		}
 		return err

@@ -17,13 +17,13 @@ const (
 	published = "tells workers which parameters to use, themselves released"
 )
 
-const subjects = "internal/wire.Subjects"
+const subjects = "internal/network/wire.Subjects"
 
 // fields are the structs that are written whole, with each field and why it may be
 // seen. Of the subjects, which the broker sees, they are also the parameters.
 var fields = map[string]map[string]string{
 	// A line of metrics.jsonl.
-	"internal/report/metrics.Line": {
+	"internal/run/report/metrics.Line": {
 		"Phase string":     setting,
 		"PhaseStep int":    counter,
 		"Charges int":      counter,
@@ -41,7 +41,7 @@ var fields = map[string]map[string]string{
 		"ClipNorm float64":      released,
 	},
 	// A progress event: JSON lines, bars and plain lines.
-	"internal/watch.Progress": {
+	"internal/system/watch.Progress": {
 		"Stage string":       noImages,
 		"Done int":           counter,
 		"Total int":          setting,
@@ -65,7 +65,7 @@ var fields = map[string]map[string]string{
 		"Idle bool":     member,
 	},
 	// What a worker is told of the run, in Job.
-	"internal/crew.Job": {
+	"internal/run/crew.Job": {
 		"Released json.RawMessage":    "names public models, and the adapter's shape",
 		"Trained bool":                "a stage of the run",
 		"Config string":               setting,
@@ -85,36 +85,36 @@ var fields = map[string]map[string]string{
 		"Kind string":                 "the device; a worker fills it in for itself",
 	},
 	// What any certified worker is told before it has proved that it holds the images.
-	"internal/crew.Challenge": {
+	"internal/run/crew.Challenge": {
 		"Config string": setting,
 		"Pretrain bool": setting,
 		"Data string":   "the path of a folder",
 		"Key [32]byte":  "random; no digest under it is sent to a worker",
 	},
-	"internal/wire.Challenge": {
+	"internal/network/wire.Challenge": {
 		"Nonce [32]byte":   "random",
 		"BeatEvery uint32": setting,
 		"Inquiry bool":     "whether an operator is about to submit a job",
-		"Body []byte":      "a internal/crew.Challenge",
+		"Body []byte":      "a internal/run/crew.Challenge",
 	},
-	"internal/wire.Proof": {
+	"internal/network/wire.Proof": {
 		"Nonce [32]byte":   "random",
 		"MAC [32]byte":     "private: sealed for the coordinator, and valid in one session",
 		"Padding [32]byte": "zeroes",
 		"Reason string":    freeText,
 	},
-	"internal/wire.Hello": {
+	"internal/network/wire.Hello": {
 		"Kind string":  "the device",
 		"Key [32]byte": key,
 		"Ring string":  "the address of a port: a setting of the worker",
 	},
-	"internal/wire.Job": {
+	"internal/network/wire.Job": {
 		"Run [16]byte":     "random",
 		"BeatEvery uint32": setting,
-		"Body []byte":      "a internal/crew.Job",
+		"Body []byte":      "a internal/run/crew.Job",
 	},
-	"internal/wire.Ready": {"Speed float64": measured},
-	"internal/wire.Assign": {
+	"internal/network/wire.Ready": {"Speed float64": measured},
+	"internal/network/wire.Assign": {
 		"Segments uint32":    "follows from the vector's length and the ring",
 		"Run [16]byte":       "random",
 		"Term uint64":        version,
@@ -133,33 +133,33 @@ var fields = map[string]map[string]string{
 		"Next Neighbour":     "certificates, keys that may be public, and an address",
 		"Box []byte":         "a Share, sealed, of one length for every sample: TestTrafficDoesNotTellTheSample",
 	},
-	"internal/wire.Share": {
+	"internal/network/wire.Share": {
 		"DrawKey [32]byte": sealed,
 		"IDs []uint32":     sealed,
 	},
-	"internal/wire.Signed": {
+	"internal/network/wire.Signed": {
 		"Chain [][]byte":     "certificates",
 		"Body []byte":        "a Hello, Welcome, Refuse or End",
 		"Signature [64]byte": key,
 	},
-	"internal/wire.Sealed": {
+	"internal/network/wire.Sealed": {
 		"Count uint64": version,
 		"Body []byte":  "another message of this list, sealed",
 	},
-	"internal/wire.Welcome": {
+	"internal/network/wire.Welcome": {
 		"Worker [32]byte": key,
 		"Key [32]byte":    key,
 	},
-	"internal/wire.Prekey": {
+	"internal/network/wire.Prekey": {
 		"Index uint64":       version,
 		"Key [32]byte":       key,
 		"Signature [64]byte": key,
 	},
-	"internal/wire.Abort": {
+	"internal/network/wire.Abort": {
 		"Term uint64":       version,
 		"Generation uint64": version,
 	},
-	"internal/wire.Part": {
+	"internal/network/wire.Part": {
 		"Term uint64":     version,
 		"Sequence uint64": version,
 		"Phase string":    setting,
@@ -172,35 +172,35 @@ var fields = map[string]map[string]string{
 
 		"Signature [64]byte": key,
 	},
-	"internal/wire.Ack": {
+	"internal/network/wire.Ack": {
 		"Sequence uint64": version,
 		"Bytes uint64":    "of a release",
 		"Loaded bool":     "of a release",
 		"Speed float64":   measured,
 	},
-	"internal/wire.Heartbeat": {"Count uint64": "counts heartbeats, which a clock sends"},
-	"internal/wire.Failed": {
+	"internal/network/wire.Heartbeat": {"Count uint64": "counts heartbeats, which a clock sends"},
+	"internal/network/wire.Failed": {
 		"Generation uint64": version,
 		"Reason string":     freeText,
 	},
-	"internal/wire.Leave": {"Reason string": freeText},
-	"internal/wire.Refuse": {
+	"internal/network/wire.Leave": {"Reason string": freeText},
+	"internal/network/wire.Refuse": {
 		"Rejoin bool":   member,
 		"Reason string": freeText,
 	},
-	"internal/wire.End": {},
-	"internal/wire.Work": {
+	"internal/network/wire.End": {},
+	"internal/network/wire.Work": {
 		"Term uint64":    version,
 		"ID uint64":      version,
 		"Phase string":   setting,
 		"State [32]byte": published,
 		"Body []byte":    public,
 	},
-	"internal/wire.WorkAbort": {
+	"internal/network/wire.WorkAbort": {
 		"Term uint64": version,
 		"ID uint64":   version,
 	},
-	"internal/wire.Result": {
+	"internal/network/wire.Result": {
 		"Term uint64":   version,
 		"ID uint64":     version,
 		"Failed bool":   freeText,
@@ -208,8 +208,8 @@ var fields = map[string]map[string]string{
 		"Reason string": freeText,
 	},
 	// What a worker is told of a sampling and of an evaluation.
-	"internal/runner/tasks.ReleasedJob": {"Base string": setting, "Encoder string": setting, "BaseHash string": "the hash of a public model", "Adapter adapter.Spec": setting},
-	"internal/runner/tasks.samplingFrom": {
+	"internal/run/runner/tasks.ReleasedJob": {"Base string": setting, "Encoder string": setting, "BaseHash string": "the hash of a public model", "Adapter adapter.Spec": setting},
+	"internal/run/runner/tasks.samplingFrom": {
 		"Options *SamplingOptions": setting,
 		"Trial bool":               setting,
 		"Key []byte":               "of the run's id, which privacy.json holds",
@@ -218,14 +218,14 @@ var fields = map[string]map[string]string{
 		"Recipe results.Recipe":    "as in the adapter's file",
 		"Files map[string][]byte":  "files of share/",
 	},
-	"internal/evaluate.trainingSet": {
+	"internal/run/evaluate.trainingSet": {
 		"Name string":      setting,
 		"Classes []string": setting,
 		"Shape [3]int":     setting,
 		"Soft []byte":      released,
 		"Labels []uint16":  "of synthetic images: the classes in turn",
 	},
-	"internal/evaluate.Training": {
+	"internal/run/evaluate.Training": {
 		"Set string":     setting,
 		"First int":      setting,
 		"Network string": setting,
@@ -235,7 +235,7 @@ var fields = map[string]map[string]string{
 		"Epochs int":     "by the fit to synthetic images",
 	},
 	// The header of numbers on their way round the ring; the numbers follow it.
-	"internal/wire.Chunk": {
+	"internal/network/wire.Chunk": {
 		"Phase Phase":       "which half of the reduction",
 		"Type Type":         setting,
 		"Generation uint64": version,
@@ -251,7 +251,7 @@ var fields = map[string]map[string]string{
 	},
 	// The entries of the cluster's replicated log beside the ledger's: hashes, names and
 	// settings.
-	"internal/cluster/jobs.Submit": {
+	"internal/replica/jobs.Submit": {
 		"Job ID":           "random",
 		"Name string":      setting,
 		"Kind Kind":        setting,
@@ -263,55 +263,55 @@ var fields = map[string]map[string]string{
 		"Time int64":       "a clock",
 		"Public bool":      setting,
 	},
-	"internal/cluster/jobs.Begin": {
+	"internal/replica/jobs.Begin": {
 		"Job ID": "random",
 		"Run ID": "random",
 	},
-	"internal/cluster/jobs.StageDone": {
+	"internal/replica/jobs.StageDone": {
 		"Job ID":       "random",
 		"Stage string": "a word",
 		"Files []File": "a jobs.File each",
 	},
-	"internal/cluster/jobs.File": {
-		"Path string": "of a released file; none in private/ (internal/cluster/jobs: TestTranscripts)",
+	"internal/replica/jobs.File": {
+		"Path string": "of a released file; none in private/ (internal/replica/jobs: TestTranscripts)",
 		"Hash Hash":   "of what was released",
 		"Size int64":  "of what was released",
 	},
-	"internal/cluster/jobs.NameCheckpoint": {
+	"internal/replica/jobs.NameCheckpoint": {
 		"Job ID":     "random",
 		"Checkpoint": "a jobs.Checkpoint",
 	},
-	"internal/cluster/jobs.Checkpoint": {
+	"internal/replica/jobs.Checkpoint": {
 		"Phase string":   setting,
 		"Commits uint64": counter,
 		"Charges uint64": counter,
 		"Hash Hash":      "of the state after released sums",
 		"Size int64":     setting,
 	},
-	"internal/cluster/jobs.Finish": {
+	"internal/replica/jobs.Finish": {
 		"Job ID":          "random",
 		"Outcome Outcome": "a word",
 		"Text string":     freeText,
 	},
-	"internal/cluster/jobs.Allow": {
+	"internal/replica/jobs.Allow": {
 		"Run ID":       "random",
 		"Relay string": setting,
 		"Roster Hash":  "of names and public keys",
 		"By string":    member,
 		"Time int64":   "a clock",
 	},
-	"internal/cluster/jobs.Resubmit": {
+	"internal/replica/jobs.Resubmit": {
 		"Job ID":          "random",
 		"Config string":   setting,
 		"ConfigHash Hash": setting,
 	},
-	"internal/cluster/jobs.StopJob": {
+	"internal/replica/jobs.StopJob": {
 		"Job ID": "random",
 	},
-	"internal/cluster/jobs.StartJob": {
+	"internal/replica/jobs.StartJob": {
 		"Job ID": "random",
 	},
-	"internal/cluster/jobs.AddToken": {
+	"internal/replica/jobs.AddToken": {
 		"SamplingOnly bool": member,
 		"Token Hash":        "the hash of a random secret",
 		"Worker string":     member,
@@ -319,33 +319,33 @@ var fields = map[string]map[string]string{
 		"Time int64":        "a clock",
 		"Expires int64":     "a clock",
 	},
-	"internal/cluster/jobs.UseToken": {
+	"internal/replica/jobs.UseToken": {
 		"Token Hash":    "the hash of a random secret",
 		"Worker string": member,
 		"Key Hash":      "a public key",
 		"Time int64":    "a clock",
 	},
-	"internal/cluster/jobs.Meet": {
+	"internal/replica/jobs.Meet": {
 		"Worker string": member,
 	},
-	"internal/cluster/jobs.Evict": {
+	"internal/replica/jobs.Evict": {
 		"Worker string": member,
 		"Reason string": freeText,
 	},
-	"internal/cluster/jobs.Readmit": {
+	"internal/replica/jobs.Readmit": {
 		"Worker string": member,
 	},
-	"internal/cluster/jobs.Agree": {
+	"internal/replica/jobs.Agree": {
 		"Path string": "names a kind of file and a random run",
 		"Hash Hash":   "of content with a random key in it",
 	},
-	"internal/cluster/jobs.Announce": {
+	"internal/replica/jobs.Announce": {
 		"Replica string": member,
 		"Port string":    member,
 		"Bus string":     member,
 		"Routes string":  member,
 	},
-	"internal/cluster/jobs.Forget": {
+	"internal/replica/jobs.Forget": {
 		"Replica string": member,
 		"ForGood bool":   "whether an operator removed it",
 	},
@@ -444,7 +444,7 @@ var fields = map[string]map[string]string{
 	},
 	// What lies in share/, beside the privacy statement, which is a function of the ledger.
 	// A run's or a cluster's page.
-	"internal/report/page.View": {
+	"internal/run/report/page.View": {
 		"Name string":         setting,
 		"Cluster bool":        setting,
 		"Trouble []string":    "what the status says of a cluster",
@@ -456,7 +456,7 @@ var fields = map[string]map[string]string{
 		"Log []LogLine":       "the log, which holds what is listed in calls_test.go",
 		"Final bool":          noImages,
 	},
-	"internal/report/page.Run": {
+	"internal/run/report/page.Run": {
 		"Reserve string":          "a function of the ledger's charges",
 		"Name string":             setting,
 		"State string":            "queued, running, or how it ended",
@@ -473,8 +473,8 @@ var fields = map[string]map[string]string{
 		"Samples []Samples":       "synthetic images: " + released,
 		"Notes []LogLine":         "notes, which are listed in calls_test.go",
 	},
-	"internal/report/page.Stage": {"Name string": noImages, "Place string": noImages},
-	"internal/report/page.Point": {
+	"internal/run/report/page.Stage": {"Name string": noImages, "Place string": noImages},
+	"internal/run/report/page.Point": {
 		"PhaseStep float64": counter,
 		"Step float64":      counter,
 		"Workers int":       member,
@@ -483,7 +483,7 @@ var fields = map[string]map[string]string{
 		"Smoothed *float64": released,
 		"Clipped *float64":  released,
 	},
-	"internal/report/page.Job": {
+	"internal/run/report/page.Job": {
 		"ID string":        "drawn at random",
 		"Name string":      setting,
 		"Kind string":      setting,
@@ -495,7 +495,7 @@ var fields = map[string]map[string]string{
 		"Epsilon *float64": "a function of the ledger's charges",
 		"Budget float64":   setting,
 	},
-	"internal/report/page.Domain": {
+	"internal/run/report/page.Domain": {
 		"Name string":    setting,
 		"Unit string":    setting,
 		"Budget float64": setting,
@@ -505,7 +505,7 @@ var fields = map[string]map[string]string{
 		"Runs int":       "of the ledger",
 		"Overdrawn bool": "a function of the ledger's charges",
 	},
-	"internal/report/page.Node": {
+	"internal/run/report/page.Node": {
 		"Version string": member,
 		"Name string":    member,
 		"State string":   member,
@@ -566,7 +566,7 @@ var fields = map[string]map[string]string{
 		"ChargesLost int":    counter,
 		"Restores int":       counter,
 	},
-	"internal/section.Classifier": {
+	"internal/phase/section.Classifier": {
 		"Name string":       setting,
 		"Network string":    setting,
 		"Parameters int":    setting,
@@ -585,28 +585,28 @@ var fields = map[string]map[string]string{
 		"Clusters int":             setting,
 		"Rounds int":               setting,
 	},
-	"internal/section.Label": {
+	"internal/phase/section.Label": {
 		"Name string":     setting,
 		"Class bool":      setting,
 		"Verdict Verdict": "of the synthetic images, and of released counts or images declared public",
 		"AUC *AUC":        "a results.AUC",
 		"ByClass *AUC":    "a results.AUC",
 	},
-	"internal/section.Segmentation": {
+	"internal/phase/section.Segmentation": {
 		"Verdict Verdict":  "of released sums, or of images declared public",
 		"Dice *Dice":       "a results.Dice",
 		"Fixed *Dice":      "a results.Dice",
 		"Kinds []KindDice": "a kind's name and a results.Dice each",
 	},
-	"internal/section.Dice": {
+	"internal/phase/section.Dice": {
 		"Value float64": "of released sums, or of images declared public",
 		"Error float64": "of released sums, or of images declared public",
 	},
-	"internal/section.AUC": {
+	"internal/phase/section.AUC": {
 		"Value float64": "of released counts, or of images declared public",
 		"Error float64": "of released counts, or of images declared public",
 	},
-	"internal/section.ScoreByClass": {
+	"internal/phase/section.ScoreByClass": {
 		"Interval *Interval":        released,
 		"BalancedAccuracy *float64": released,
 		"Error float64":             released,
@@ -616,14 +616,14 @@ var fields = map[string]map[string]string{
 		"Noise float64":             setting,
 		"Classes []NoisyRecall":     "a results.NoisyRecall each",
 	},
-	"internal/section.NoisyRecall": {
+	"internal/phase/section.NoisyRecall": {
 		"Interval *Interval": released,
 		"Name string":        setting,
 		"Units float64":      released,
 		"Recall *float64":    released,
 		"Error float64":      released,
 	},
-	"internal/section.Score": {
+	"internal/phase/section.Score": {
 		"Interval *Interval":    released,
 		"ByClass *ScoreByClass": "a results.ScoreByClass",
 		"Right float64":         released,
@@ -654,28 +654,28 @@ var fields = map[string]map[string]string{
 		"Without []string":      "by the released counts",
 		"Accuracy *float64":     declared,
 	},
-	"internal/section.Phase": {
+	"internal/phase/section.Phase": {
 		"Summary string":        "of the settings",
 		"EpsilonAlone *float64": "a function of the ledger's charges",
 		"Ablations []*Ablation": "a results.Ablation for each",
 	},
-	"internal/section.Ablation": {
+	"internal/phase/section.Ablation": {
 		"TrainedOn string":  "of the settings",
 		"Meaning string":    "a constant sentence",
 		"Accuracy *float64": declared,
 	},
-	"internal/sampler.Starts": {
+	"internal/phase/sampler.Starts": {
 		"Hash string":   released,
 		"Noise float64": setting,
 	},
-	"internal/sampler.Teaching": {
+	"internal/phase/sampler.Teaching": {
 		"Distilling Distilling": "settings, and the hash of the released clusters",
 		"Hash string":           released,
 		"Temperature float64":   setting,
 		"Trust float64":         setting,
 		"Knowledge string":      "of the base; it is there if the rule, of released sums, says so",
 	},
-	"internal/sampler.Recipe": {
+	"internal/phase/sampler.Recipe": {
 		"Thumbnail []int":         setting,
 		"Files map[string]string": "the hashes of what was released",
 		"Autoencoder string":      "the hash of a public network",

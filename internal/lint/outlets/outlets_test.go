@@ -35,18 +35,18 @@ func TestOnlyWhatIsListedGoesOut(t *testing.T) {
 func TestPlantedOutletsAreFound(t *testing.T) {
 	p := parseProgram(t)
 	for _, c := range []struct{ file, old, planted, want string }{
-		{"internal/report/metrics/metrics.go", "\tCharges   int", "\tBatch int `json:\"batch\"`\n\tCharges   int", "field Batch int of internal/report/metrics.Line is not listed"},
+		{"internal/run/report/metrics/metrics.go", "\tCharges   int", "\tBatch int `json:\"batch\"`\n\tCharges   int", "field Batch int of internal/run/report/metrics.Line is not listed"},
 		{"internal/phase/dpsgd/curve.go", "LossSmoothed *float64", "LossSmoothed []float64", "field LossSmoothed []float64 of internal/phase/dpsgd.Stats is not listed"},
-		{"internal/runner/progress.go", "w.metrics.Append(before+uint64(step), line)", "w.metrics.Append(before, w.learner)", "w.metrics.Append(before, w.learner) is not listed"},
-		{"internal/runner/progress.go", "w.obs.Note(p.Note)", "w.obs.Note(fmt.Sprint(p))", "w.obs.Note(fmt.Sprint(p)) is not listed"},
-		{"internal/watch/watch.go", "\tUnit ", "\tExamples []uint32\n\tUnit ", "field Examples []uint32 of internal/watch.Progress is not listed"},
+		{"internal/run/runner/progress.go", "w.metrics.Append(before+uint64(step), line)", "w.metrics.Append(before, w.learner)", "w.metrics.Append(before, w.learner) is not listed"},
+		{"internal/run/runner/progress.go", "w.obs.Note(p.Note)", "w.obs.Note(fmt.Sprint(p))", "w.obs.Note(fmt.Sprint(p)) is not listed"},
+		{"internal/system/watch/watch.go", "\tUnit ", "\tExamples []uint32\n\tUnit ", "field Examples []uint32 of internal/system/watch.Progress is not listed"},
 		{"coordinator/options.go", "\tWorkers int // ready", "\tSampled int", "field Sampled int of coordinator.Progress is not listed"},
 		{"coordinator/options.go", "\tWorkers int // ready", "", "field Workers int of coordinator.Progress is listed and does not exist"},
-		{"internal/wire/messages.go", "Heartbeat struct{ Count uint64 }", "Heartbeat struct{ Count uint64; Done uint32 }", "field Done uint32 of internal/wire.Heartbeat is not listed"},
-		{"internal/wire/messages.go", "type End struct{}", "type End struct{ Leave }", "field Leave of internal/wire.End is not listed"},
-		{"internal/wire/messages.go", "type End struct{}", "type End struct{}\ntype Norms struct{}\nfunc (*Norms) kind() kind { return 77 }", "internal/wire.Norms is not listed"},
-		{"internal/wire/chunk.go", "\tAttempt    uint32", "\tAttempt uint32\n\tNorm float64", "field Norm float64 of internal/wire.Chunk is not listed"},
-		{"internal/wire/subjects.go", "func (s Subjects) All()", "func (s Subjects) Example(id uint32) string { return \"\" }\nfunc (s Subjects) All()", "Example(id uint32)"},
+		{"internal/network/wire/messages.go", "Heartbeat struct{ Count uint64 }", "Heartbeat struct{ Count uint64; Done uint32 }", "field Done uint32 of internal/network/wire.Heartbeat is not listed"},
+		{"internal/network/wire/messages.go", "type End struct{}", "type End struct{ Leave }", "field Leave of internal/network/wire.End is not listed"},
+		{"internal/network/wire/messages.go", "type End struct{}", "type End struct{}\ntype Norms struct{}\nfunc (*Norms) kind() kind { return 77 }", "internal/network/wire.Norms is not listed"},
+		{"internal/network/wire/chunk.go", "\tAttempt    uint32", "\tAttempt uint32\n\tNorm float64", "field Norm float64 of internal/network/wire.Chunk is not listed"},
+		{"internal/network/wire/subjects.go", "func (s Subjects) All()", "func (s Subjects) Example(id uint32) string { return \"\" }\nfunc (s Subjects) All()", "Example(id uint32)"},
 		{"coordinator/internal/driver/driver.go", `"cause", e.Cause)`, `"cause", e.Cause, "examples", e.Examples)`, `"examples", e.Examples) is not listed`},
 		{"coordinator/internal/driver/driver.go", `"worker", e.Worker, "cause"`, `"worker", e.Share, "cause"`, `"worker", e.Share, "cause", e.Cause) is not listed`},
 		{"worker/session.go", "// handle takes", "func (s *session) tell(l anyLogger, n int) { l.Debug(\"a share\", \"examples\", n) }\n\n// handle takes", `l.Debug("a share", "examples", n) is not listed`},
@@ -82,10 +82,8 @@ type program struct {
 
 // observers are the package trees that tell a run's owner what happens.
 var observers = []string{
-	"cmd/dploda", "pipeline", "internal/compare", "internal/crew", "internal/device/choice", "internal/evaluate", "internal/inputs",
-	"internal/inspect", "internal/method", "internal/parts", "internal/phase", "internal/pretraining", "internal/public",
-	"internal/report", "internal/runner", "internal/runplan", "internal/sampler", "internal/setup", "internal/statedir",
-	"internal/statistics", "internal/stored", "internal/watch",
+	"cmd/dploda", "pipeline", "internal/command/compare", "internal/command/inspect", "internal/device/choice", "internal/inputs",
+	"internal/method", "internal/phase", "internal/run", "internal/system/watch",
 }
 
 // parseProgram reads every Go file that is neither a test nor a developer's tool.
@@ -203,7 +201,7 @@ func (p *program) structs() map[string]structure {
 	})
 	p.declarations(func(pkg string, d ast.Decl) {
 		f, ok := d.(*ast.FuncDecl)
-		if !ok || f.Recv == nil || pkg != "internal/wire" {
+		if !ok || f.Recv == nil || pkg != "internal/network/wire" {
 			return
 		}
 		name := pkg + "." + strings.TrimPrefix(p.text(f.Recv.List[0].Type), "*")

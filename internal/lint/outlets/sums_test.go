@@ -12,13 +12,13 @@ import (
 // allowedSums are the tasks that write into their sum rather than pass it on, and the uses of
 // dp/clip's parts outside it, each with the reason.
 var allowedSums = map[string]string{
-	"internal/task: Blocks writes its sum":               "adds up its threads' sums, which dp/clip made, and counts the units",
-	"internal/task: *Gradient writes its sum":            "likewise",
-	"internal/audit: sums writes its sum":                "made-up integers",
-	"internal/audit: canaries writes its sum":            "made-up integers",
-	"internal/audit: absentees writes its sum":           "counts the absent units",
-	"internal/pretraining: *pretrainTask writes its sum": "public images",
-	"internal/nn/batch: kernel.AddRounded":               "gradients of public and of synthetic images",
+	"internal/phase/task: Blocks writes its sum":             "adds up its threads' sums, which dp/clip made, and counts the units",
+	"internal/phase/task: *Gradient writes its sum":          "likewise",
+	"internal/command/audit: sums writes its sum":            "made-up integers",
+	"internal/command/audit: canaries writes its sum":        "made-up integers",
+	"internal/command/audit: absentees writes its sum":       "counts the absent units",
+	"internal/run/pretraining: *pretrainTask writes its sum": "public images",
+	"internal/nn/batch: kernel.AddRounded":                   "gradients of public and of synthetic images",
 }
 
 // clippingParts scale to a clipping norm, or round to the grid.
@@ -46,7 +46,7 @@ func TestPlantedClippersAreFound(t *testing.T) {
 		"func own() { stream.Accumulate(n, scale, limit, sum, kept) }":    "stream.Accumulate",
 		"func own() { sum[0] += int32(v) }":                               "int32(v)",
 	} {
-		problems := p.with(t, "internal/task/planted.go", "package task\n"+planted).checkSums()
+		problems := p.with(t, "internal/phase/task/planted.go", "package task\n"+planted).checkSums()
 		if found := strings.Join(problems, "\n"); !strings.Contains(found, want) || (want == "") != (found == "") {
 			t.Errorf("%s: found %q, want %q", planted, found, want)
 		}
@@ -58,7 +58,7 @@ func (p *program) checkSums() (problems []string) {
 	for name, file := range p.files {
 		pkg := path.Dir(name)
 		// Devices lend dp/clip their loops, and benchmarks time them.
-		if slices.ContainsFunc([]string{"dp/", "internal/device/", "internal/bench/"}, func(tree string) bool { return strings.HasPrefix(name, tree) }) {
+		if slices.ContainsFunc([]string{"dp/", "internal/device/", "internal/device/bench/"}, func(tree string) bool { return strings.HasPrefix(name, tree) }) {
 			continue
 		}
 		for _, d := range file.Decls {
@@ -78,7 +78,7 @@ func (p *program) checkSums() (problems []string) {
 					called := types.ExprString(n.Fun)
 					if strings.HasSuffix(called, ".Accumulate") && len(n.Args) == 5 && !isContext(n.Args[0]) {
 						found[pkg+": "+called] = true
-					} else if pkg == "internal/task" && called == "int32" && !strings.HasPrefix(types.ExprString(n.Args[0]), "len(") {
+					} else if pkg == "internal/phase/task" && called == "int32" && !strings.HasPrefix(types.ExprString(n.Args[0]), "len(") {
 						found[pkg+": "+types.ExprString(n)] = true
 					}
 				}

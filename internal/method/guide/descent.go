@@ -2,8 +2,8 @@ package guide
 
 import (
 	"github.com/dploda/dploda/dp/clip"
-	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/numeric/logistic"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/logistic"
 )
 
 // Source: trials on the sets of tools/suite.py.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
 // A class's own test finds 2.3 % of the classes at chance, and 31 % of those 1.5 deviations above it. Each bound is

@@ -4,10 +4,10 @@ import (
 	"strconv"
 
 	"github.com/dploda/dploda/internal/device/texture"
-	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/internal/statistics/pooled"
-	"github.com/dploda/dploda/internal/statistics/textures"
+	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/phase/sampler"
+	"github.com/dploda/dploda/internal/phase/statistics/pooled"
+	"github.com/dploda/dploda/internal/phase/statistics/textures"
 )
 
 // The formats of a direct classifier's file, without and with an encoder.

@@ -3,9 +3,9 @@ package guide
 import (
 	"slices"
 
-	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/numeric/logistic"
-	"github.com/dploda/dploda/internal/numeric/shrinkage"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/logistic"
+	"github.com/dploda/dploda/internal/device/numeric/shrinkage"
 )
 
 // Source: trials on the sets of tools/suite.py.

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/phase/phasetest"
-	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/phase/sampler"
 )
 
 // All starts are plain. Without the pull, nothing tells which images of a cohort get the stripes.

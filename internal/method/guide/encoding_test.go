@@ -7,15 +7,15 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/nn/vit"
-	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/phasetest"
-	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/internal/statistics"
-	"github.com/dploda/dploda/internal/statistics/pooled"
-	"github.com/dploda/dploda/internal/statistics/textures"
-	"github.com/dploda/dploda/internal/statistics/tokens"
+	"github.com/dploda/dploda/internal/phase/sampler"
+	"github.com/dploda/dploda/internal/phase/statistics"
+	"github.com/dploda/dploda/internal/phase/statistics/pooled"
+	"github.com/dploda/dploda/internal/phase/statistics/textures"
+	"github.com/dploda/dploda/internal/phase/statistics/tokens"
 )
 
 // withEncoder is the method in a run that has one.

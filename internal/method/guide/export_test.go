@@ -7,9 +7,9 @@ import (
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/nn/vit/vittest"
 	"github.com/dploda/dploda/internal/phase/phasetest"
-	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/internal/statistics/textures"
-	"github.com/dploda/dploda/internal/statistics/tokens"
+	"github.com/dploda/dploda/internal/phase/sampler"
+	"github.com/dploda/dploda/internal/phase/statistics/textures"
+	"github.com/dploda/dploda/internal/phase/statistics/tokens"
 )
 
 // An Opener reads a guide of an earlier format, and returns its link and the settings that an export stores.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/statistics"
+	"github.com/dploda/dploda/internal/phase/statistics"
 )
 
 // pilotGain multiplies a class's signal in the forecast's verdict, for what the pilot denoises. Source: the curves in

@@ -1,6 +1,6 @@
 package guide
 
-import "github.com/dploda/dploda/internal/numeric/linalg"
+import "github.com/dploda/dploda/internal/device/numeric/linalg"
 
 // minPriorScale bounds how far noised deviations can shrink their prior. Source: a choice.
 const minPriorScale = 0.1

@@ -10,13 +10,13 @@ import (
 	"sync"
 
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/audit"
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/command/audit"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/nn/classifier"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/internal/section"
-	"github.com/dploda/dploda/internal/statistics"
+	"github.com/dploda/dploda/internal/phase/sampler"
+	"github.com/dploda/dploda/internal/phase/section"
+	"github.com/dploda/dploda/internal/phase/statistics"
 )
 
 const name = "guide"

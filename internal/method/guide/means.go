@@ -3,8 +3,8 @@ package guide
 import (
 	"slices"
 
-	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/numeric/shrinkage"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/shrinkage"
 )
 
 // minUnits keeps a noised count positive.

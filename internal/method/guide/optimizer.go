@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/numeric/logistic"
-	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/internal/statistics"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/logistic"
+	"github.com/dploda/dploda/internal/phase/sampler"
+	"github.com/dploda/dploda/internal/phase/statistics"
 	"github.com/dploda/dploda/model/diffusion"
 )
 

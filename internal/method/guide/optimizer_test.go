@@ -5,10 +5,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/phase/phasetest"
-	"github.com/dploda/dploda/internal/statistics"
-	"github.com/dploda/dploda/internal/statistics/textures"
+	"github.com/dploda/dploda/internal/phase/statistics"
+	"github.com/dploda/dploda/internal/phase/statistics/textures"
 )
 
 func TestTheLastGradientTakesTheStepsThatCoast(t *testing.T) {

@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/phasetest"
-	"github.com/dploda/dploda/internal/statistics"
-	"github.com/dploda/dploda/internal/statistics/statisticstest"
+	"github.com/dploda/dploda/internal/phase/statistics"
+	"github.com/dploda/dploda/internal/phase/statistics/statisticstest"
 )
 
 func todayAt(epsilon float64, steps int) config.RunSpec {

@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/internal/statistics/textures"
+	"github.com/dploda/dploda/internal/phase/sampler"
+	"github.com/dploda/dploda/internal/phase/statistics/textures"
 )
 
 // A schedule trains a guide's models one after the other, in the steps of one mechanism. It implements phase.Estimator.

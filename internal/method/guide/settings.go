@@ -3,16 +3,16 @@ package guide
 import (
 	"slices"
 
-	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/texture"
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/clipped"
-	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/internal/statistics"
-	"github.com/dploda/dploda/internal/statistics/pooled"
-	"github.com/dploda/dploda/internal/statistics/textures"
-	"github.com/dploda/dploda/internal/statistics/tokens"
+	"github.com/dploda/dploda/internal/phase/statistics"
+	"github.com/dploda/dploda/internal/phase/statistics/pooled"
+	"github.com/dploda/dploda/internal/phase/statistics/textures"
+	"github.com/dploda/dploda/internal/phase/statistics/tokens"
 )
 
 // settings are the metadata of a guide's file.

@@ -4,10 +4,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/method/guide"
-	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/internal/stored/guides"
+	"github.com/dploda/dploda/internal/method/stored/guides"
+	"github.com/dploda/dploda/internal/phase/sampler"
 )
 
 // These tests of package guides are here, since only this package can make a guide's file.

@@ -7,11 +7,11 @@ import (
 
 	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/numeric/logistic"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/logistic"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/statistics"
-	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/internal/phase/statistics"
+	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/worker"
 )
 

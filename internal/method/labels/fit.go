@@ -3,8 +3,8 @@ package labels
 import (
 	"slices"
 
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
 // Source: trials, which `go test -bench Table` measures.

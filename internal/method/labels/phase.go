@@ -11,13 +11,13 @@ import (
 
 	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/internal/audit"
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/command/audit"
+	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/internal/section"
-	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/internal/phase/sampler"
+	"github.com/dploda/dploda/internal/phase/section"
+	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/worker"
 )
 

@@ -4,8 +4,8 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/dp/clip"
-	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/phase"
 )
 

@@ -6,7 +6,7 @@ import (
 	"github.com/dploda/dploda/internal/method/mixture/blob"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/phase/sampler"
 )
 
 // blobName is a sample's block that holds its blob's row, column, radius and contrast.

@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/internal/statistics"
+	"github.com/dploda/dploda/internal/phase/statistics"
 )
 
 // kinds are the blocks that a code may have, in its order. Images start from the thumbnail, and the others are their targets.

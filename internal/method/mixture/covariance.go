@@ -3,7 +3,7 @@ package mixture
 import (
 	"slices"
 
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/phase/clipped"
 )
 

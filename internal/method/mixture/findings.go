@@ -3,11 +3,11 @@ package mixture
 import (
 	"encoding/json"
 
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/method/mixture/finding"
 	"github.com/dploda/dploda/internal/method/mixture/layout"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/statistics/tokenmap"
+	"github.com/dploda/dploda/internal/phase/statistics/tokenmap"
 )
 
 // finding returns the shape of a finding, which spans the thumbnail and the map of tokens. It applies to both as they

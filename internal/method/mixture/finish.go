@@ -3,7 +3,7 @@ package mixture
 import (
 	"slices"
 
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
 // Finish implements phase.Finisher. The mixture is worth the later phases only with its own covariance. Before

@@ -4,12 +4,12 @@ import (
 	_ "embed"
 	"fmt"
 
-	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/effects"
-	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/model/diffusion"
 )
 

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/statistics"
+	"github.com/dploda/dploda/internal/phase/statistics"
 )
 
 // spec is the public shape of a mixture.

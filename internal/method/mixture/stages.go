@@ -3,8 +3,8 @@ package mixture
 import (
 	"math"
 
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/method/mixture/blob"
-	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/phase/clipped"
 	"github.com/dploda/dploda/internal/phase/effects"
 )

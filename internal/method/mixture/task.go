@@ -6,11 +6,11 @@ import (
 
 	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/statistics"
-	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/internal/phase/statistics"
+	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/worker"
 )
 

@@ -3,11 +3,11 @@ package mixture
 import (
 	"encoding/json"
 
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/method/mixture/layout"
 	"github.com/dploda/dploda/internal/method/mixture/pose"
-	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/safetensors"
 )
 
 const thumbnailName = "thumbnail"

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/regions"
-	"github.com/dploda/dploda/internal/statistics"
-	"github.com/dploda/dploda/internal/statistics/pooled"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
+	"github.com/dploda/dploda/internal/phase/statistics"
+	"github.com/dploda/dploda/internal/phase/statistics/pooled"
 )
 
 // counted is an image's item in the stages that count objects.

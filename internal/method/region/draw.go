@@ -3,11 +3,11 @@ package region
 import (
 	"slices"
 
-	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/data/regions"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/method/region/outline"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/regions"
 )
 
 // choose draws an index in proportion to the weights, and the last where all are zero.

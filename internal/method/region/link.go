@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/phase/effects"
-	"github.com/dploda/dploda/internal/regions"
-	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/model/diffusion"
 )
 

@@ -3,8 +3,8 @@ package region
 import (
 	"slices"
 
+	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/method/region/outline"
-	"github.com/dploda/dploda/internal/regions"
 )
 
 // A role tells apart the objects of one kind that lie differently, such as two lungs.

@@ -7,15 +7,15 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/phasetest"
-	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/model/pretrained"
 )
 

@@ -1,7 +1,7 @@
 package region
 
 import (
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/phase/clipped"
 	"github.com/dploda/dploda/internal/phase/effects"
 )

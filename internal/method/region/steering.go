@@ -4,12 +4,12 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/nn/vit"
-	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/regions"
-	"github.com/dploda/dploda/internal/sampler"
-	"github.com/dploda/dploda/internal/statistics"
+	"github.com/dploda/dploda/internal/phase/sampler"
+	"github.com/dploda/dploda/internal/phase/statistics"
 )
 
 // steering says how images are steered toward their masks. The file carries it, so that new defaults leave stored runs as they are.

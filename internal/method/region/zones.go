@@ -3,8 +3,8 @@ package region
 import (
 	"slices"
 
-	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/data/regions"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
 // The zones of an image, for one kind of region. The last two weigh the edge by its normal, which tells on which side the region lies.

@@ -7,13 +7,13 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/internal/audit"
-	"github.com/dploda/dploda/internal/evaluate/labelprobe"
-	"github.com/dploda/dploda/internal/evaluate/segmenter"
+	"github.com/dploda/dploda/internal/command/audit"
+	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/phase/labelprobe"
+	"github.com/dploda/dploda/internal/phase/segmenter"
 )
 
 // A variant is a score of so many classes, attributes and kinds of region.

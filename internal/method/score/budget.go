@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/dp/account"
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase"
 )
 

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/dploda/dploda/internal/section"
-	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/internal/phase/section"
+	"github.com/dploda/dploda/internal/phase/task"
 )
 
 // counts are the units that were classified correctly and wrongly.

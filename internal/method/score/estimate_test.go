@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/section"
-	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/internal/phase/section"
+	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

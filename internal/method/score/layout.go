@@ -3,10 +3,10 @@ package score
 import (
 	"math"
 
-	"github.com/dploda/dploda/internal/evaluate/labelprobe"
-	"github.com/dploda/dploda/internal/evaluate/segmenter"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/internal/phase/labelprobe"
+	"github.com/dploda/dploda/internal/phase/segmenter"
+	"github.com/dploda/dploda/internal/phase/task"
 )
 
 // layout returns the length of the class's counts, and the norm of a unit's whole vector. The counts are followed by the

@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/evaluate/labelprobe"
-	"github.com/dploda/dploda/internal/evaluate/segmenter"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/section"
+	"github.com/dploda/dploda/internal/phase/labelprobe"
+	"github.com/dploda/dploda/internal/phase/section"
+	"github.com/dploda/dploda/internal/phase/segmenter"
 )
 
 // learner keeps the released sums. Its state names the classifier, because workers know

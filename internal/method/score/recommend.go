@@ -4,10 +4,10 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/evaluate/segmenter"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/nn/classifier"
 	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/phase/segmenter"
 )
 
 const (

@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/evaluate/labelprobe"
+	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/section"
+	"github.com/dploda/dploda/internal/phase/labelprobe"
+	"github.com/dploda/dploda/internal/phase/section"
 	"github.com/dploda/dploda/model/pretrained"
 )
 

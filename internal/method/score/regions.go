@@ -3,8 +3,8 @@ package score
 import (
 	"fmt"
 
-	"github.com/dploda/dploda/internal/evaluate/segmenter"
 	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/phase/segmenter"
 )
 
 // regionsFile keeps the Dice for the report.

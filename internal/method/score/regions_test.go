@@ -7,12 +7,12 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/device/cpu"
-	"github.com/dploda/dploda/internal/evaluate/segmenter"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/regions"
-	"github.com/dploda/dploda/internal/section"
+	"github.com/dploda/dploda/internal/phase/section"
+	"github.com/dploda/dploda/internal/phase/segmenter"
 )
 
 func must(t *testing.T, err error) {

@@ -5,10 +5,10 @@ import (
 	"errors"
 
 	"github.com/dploda/dploda/dp/clip"
-	"github.com/dploda/dploda/internal/evaluate/labelprobe"
-	"github.com/dploda/dploda/internal/evaluate/segmenter"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/internal/phase/labelprobe"
+	"github.com/dploda/dploda/internal/phase/segmenter"
+	"github.com/dploda/dploda/internal/phase/task"
 )
 
 // extended adds the histograms of a unit's attributes and the overlaps of its regions to its vector, before that is clipped.

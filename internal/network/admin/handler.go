@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/dploda/dploda/internal/process/safeguard"
+	"github.com/dploda/dploda/internal/system/safeguard"
 )
 
 // profiles are the profiles that are served: where goroutines stand and which

@@ -19,8 +19,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/network/wire"
 	"github.com/dploda/dploda/internal/testkit/testtier"
-	"github.com/dploda/dploda/internal/wire"
 )
 
 func (s *Server) inside() *embedded { return s.serverMethods.(*embedded) }

@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/system/clock"
 )
 
 const (

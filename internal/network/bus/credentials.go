@@ -8,7 +8,7 @@ import (
 	"log/slog"
 
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // Credentials let one worker connect. The identity's key is a secret: hand

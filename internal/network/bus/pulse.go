@@ -7,7 +7,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/system/clock"
 )
 
 // Servers of a cluster tell each other that they are there, by the way that

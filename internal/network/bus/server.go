@@ -25,7 +25,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 const (

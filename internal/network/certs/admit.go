@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // Refusal is why an application will never be admitted. Other errors of Admit are the authority's

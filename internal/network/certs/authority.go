@@ -14,7 +14,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // How long certificates last.

@@ -11,7 +11,7 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // Names of files in a node's folder, the enroller's in a coordinator's; the authority's

@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // Role is what a node may be. A certificate has exactly one.

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // Invitation is the token with which machines join a cluster. It is a signing key, so the secret

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // Node is what a site asks a certificate for.

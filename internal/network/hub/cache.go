@@ -14,8 +14,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // repoCache is one repository's folder in the cache:

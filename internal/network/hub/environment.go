@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // The variables of huggingface_hub that are honoured.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // Client fetches from one hub into one cache.

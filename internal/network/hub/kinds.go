@@ -3,7 +3,7 @@ package hub
 import (
 	"slices"
 
-	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/internal/format/safetensors"
 )
 
 // Kind says which files of a repository make a model.

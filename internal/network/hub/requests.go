@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/network/outbound"
-	"github.com/dploda/dploda/internal/process/buildinfo"
+	"github.com/dploda/dploda/internal/system/buildinfo"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/system/clock"
 )
 
 // unreachable says that the hub gave no answer of its own.

@@ -19,7 +19,7 @@ import (
 
 	"golang.org/x/net/netutil"
 
-	"github.com/dploda/dploda/internal/process/safeguard"
+	"github.com/dploda/dploda/internal/system/safeguard"
 )
 
 // HoldTime is how long a handler may take to answer.

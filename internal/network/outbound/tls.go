@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 const (

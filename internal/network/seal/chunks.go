@@ -4,7 +4,7 @@ import (
 	"context"
 	"crypto/cipher"
 
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // Chunks seals or opens the chunks of one direction of one link in one

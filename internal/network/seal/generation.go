@@ -3,7 +3,7 @@ package seal
 import (
 	"errors"
 
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // Generation is what all keys of one generation are bound to.

@@ -11,7 +11,7 @@ import (
 	"errors"
 
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // TagSize is how many bytes longer a sealed text is than its plain text.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 func TestAProofIsBoundToWorkerSessionAndNonce(t *testing.T) {

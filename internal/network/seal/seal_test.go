@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 func identities(t testing.TB) (boss, a, b *certs.Identity) {

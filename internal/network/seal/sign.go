@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // What identities sign.

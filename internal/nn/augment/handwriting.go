@@ -5,8 +5,8 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/numeric/fmath"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/numeric/fmath"
 )
 
 // Handwriting draws a character anew: its ink, bright on dark, is brought to

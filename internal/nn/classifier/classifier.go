@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/numeric/warp"
 	"github.com/dploda/dploda/internal/nn/batch"
-	"github.com/dploda/dploda/internal/numeric/warp"
 )
 
 // Classifier is a trained network. One call at a time.

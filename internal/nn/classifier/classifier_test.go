@@ -9,9 +9,9 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/internal/device/numeric/warp"
 	"github.com/dploda/dploda/internal/nn/augment"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/numeric/warp"
 )
 
 // bars are images of a bright bar at a random place on noise; the label says

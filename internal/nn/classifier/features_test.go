@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/device/cpu"
-	"github.com/dploda/dploda/internal/numeric/warp"
-	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/internal/device/numeric/warp"
+	"github.com/dploda/dploda/internal/format/safetensors"
 )
 
 // savedFeatures are those of a classifier of bars, with its file.

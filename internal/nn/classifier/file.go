@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/internal/format/safetensors"
 )
 
 // Spec says which network a file of weights is for.

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/numeric/optim"
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/nn/augment"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/numeric/optim"
 )
 
 // Images are labelled images: bytes in CHW order, labels from 0.

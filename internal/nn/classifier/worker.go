@@ -9,12 +9,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/numeric/optim"
+	"github.com/dploda/dploda/internal/device/numeric/warp"
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/nn/augment"
 	"github.com/dploda/dploda/internal/nn/batch"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/numeric/optim"
-	"github.com/dploda/dploda/internal/numeric/warp"
 )
 
 // A Worker is a Pool of one. It keeps compiled networks between pieces, and takes one call at a time.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/internal/format/safetensors"
 )
 
 func TestMatchSeesThroughWrappers(t *testing.T) {

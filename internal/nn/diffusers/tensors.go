@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/internal/format/safetensors"
 )
 
 // Match returns the values of a network's parameters by name. Tensors that are missing, unknown,

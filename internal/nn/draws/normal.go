@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"github.com/dploda/dploda/internal/numeric/fmath"
+	"github.com/dploda/dploda/internal/device/numeric/fmath"
 )
 
 // The ziggurat of Marsaglia and Tsang (2000) in Doornik's layout (2005): 256

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/safetensors"
 )
 
 // shades are random images, each of its own brightness in each channel, so that features

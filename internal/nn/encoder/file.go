@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/internal/format/safetensors"
 )
 
 // MaxSize bounds an encoder's file, in bytes: a ResNet-152 has 116 million.

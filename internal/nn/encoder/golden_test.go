@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/device/cpu"
-	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/internal/format/safetensors"
 )
 
 // pictures are images in memory.

@@ -14,8 +14,8 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // The files of a network's folder, as the hub has it.

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/numeric/resample"
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/batch"
-	"github.com/dploda/dploda/internal/numeric/resample"
-	"github.com/dploda/dploda/internal/safetensors"
 )
 
 // Images are bytes in the order [C][H][W].

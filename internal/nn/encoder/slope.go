@@ -7,8 +7,8 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
-	"github.com/dploda/dploda/internal/numeric/resample"
-	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/internal/device/numeric/resample"
+	"github.com/dploda/dploda/internal/format/safetensors"
 )
 
 // Slope says how to change an image so that its features turn towards a target: it is the

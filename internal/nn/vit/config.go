@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // The files of a model's folder, as the hub has it.

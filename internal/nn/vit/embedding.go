@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/numeric/resample"
+	"github.com/dploda/dploda/internal/device/numeric/resample"
 )
 
 // patchWeights are those of the embedding for the tokens of [device.Builder.Patches]. A grey image

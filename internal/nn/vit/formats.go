@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 const takeTransformers = "an encoder is a DINOv2's folder in the format of transformers, with " + ConfigFile + " and " + WeightsFile +

@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/encoder"
-	"github.com/dploda/dploda/internal/safetensors"
 )
 
 // The encoder that is known to work: its pinned name on the hub, and its Hash.

@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/nn/vit/vittest"
-	"github.com/dploda/dploda/internal/safetensors"
 )
 
 func TestHashIsThatOfTheFile(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/internal/format/safetensors"
 )
 
 const randomLayers = 3

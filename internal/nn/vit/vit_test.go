@@ -14,9 +14,9 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/nn/vit/vittest"
-	"github.com/dploda/dploda/internal/safetensors"
 )
 
 func must[T any](v T, err error) func(testing.TB) T {

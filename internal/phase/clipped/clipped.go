@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/dp/clip"
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
 // A unit's vector has a row for each group and a tail. A row holds the group's values, its share of the

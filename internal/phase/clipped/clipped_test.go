@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dp/clip"
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
 const margin = 1.1

@@ -4,9 +4,9 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/numeric/fmath"
-	"github.com/dploda/dploda/internal/numeric/optim"
+	"github.com/dploda/dploda/internal/device/numeric/fmath"
+	"github.com/dploda/dploda/internal/device/numeric/optim"
+	"github.com/dploda/dploda/internal/inputs/config"
 )
 
 // adaptiveClip moves the clipping norm C towards a quantile γ of the gradients'

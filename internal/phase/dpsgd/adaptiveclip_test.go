@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dp/clip"
-	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/numeric/optim"
-	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/internal/device/numeric/optim"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/phase/task"
 )
 
 func adaptiveConfig(quantile, rate float64) config.Finetune {

@@ -8,11 +8,11 @@ import (
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/device/numeric/optim"
 	"github.com/dploda/dploda/internal/format/floatbits"
-	"github.com/dploda/dploda/internal/numeric/optim"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/internal/phase/task"
 )
 
 // Model is what DP-SGD trains.

@@ -8,10 +8,10 @@ import (
 	"runtime/debug"
 
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/internal/phase/task"
 )
 
 // Task is a task.Gradient that holds its memory only while its phase lasts.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/internal/audit"
+	"github.com/dploda/dploda/internal/command/audit"
+	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/phase"
 )
 

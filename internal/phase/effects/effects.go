@@ -6,10 +6,10 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
+	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/phase/sampler"
 )
 
 // A Model predicts how an image's vector differs from its class's mean. Without attributes it is empty, and predicts nothing.

@@ -9,7 +9,7 @@ import (
 	"net"
 	"sync"
 
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // rawLink is the least that a ring over sockets can be: a length before each

@@ -17,9 +17,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/dploda/dploda/internal/bench"
+	"github.com/dploda/dploda/internal/device/bench"
 	"github.com/dploda/dploda/internal/network/bus"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // The ways to get a sum to all who need it.

@@ -2,8 +2,8 @@ package steering
 
 import (
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/device/texture"
-	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
 // A layer describes one image at a level.

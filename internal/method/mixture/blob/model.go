@@ -4,8 +4,8 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
 // A patch has so many samples a side, and reaches so many radii from its middle. Places lie in a grid of so many cells

@@ -4,10 +4,10 @@ package finding
 
 import (
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/numeric/dct"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/numeric/dct"
-	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/statistics/tokenmap"
+	"github.com/dploda/dploda/internal/phase/statistics/tokenmap"
 )
 
 // A Shape is that of the terms.

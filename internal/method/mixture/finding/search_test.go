@@ -6,10 +6,10 @@ import (
 
 	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/phase/clipped"
 	"github.com/dploda/dploda/internal/phase/phasetest"
-	"github.com/dploda/dploda/internal/statistics/tokenmap"
+	"github.com/dploda/dploda/internal/phase/statistics/tokenmap"
 )
 
 // Class 1 has a bump of one token and of light somewhere in its upper half.

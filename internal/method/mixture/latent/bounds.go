@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
 // Brightness lies between black and white, and a Gaussian knows no bounds: of two-tone images it

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/dp/clip"
-	"github.com/dploda/dploda/internal/numeric/fmath"
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/fmath"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
 // A stage is what a round sums.

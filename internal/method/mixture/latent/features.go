@@ -3,9 +3,9 @@ package latent
 import (
 	"slices"
 
+	"github.com/dploda/dploda/internal/device/numeric/dct"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/method/mixture/pose"
-	"github.com/dploda/dploda/internal/numeric/dct"
-	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
 // An image's features are four groups, in this order. All are taken in the principal colours, of

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/phase/sampler"
 )
 
 // The keys of a file's metadata, and its format.

@@ -1,6 +1,6 @@
 package latent
 
-import "github.com/dploda/dploda/internal/numeric/linalg"
+import "github.com/dploda/dploda/internal/device/numeric/linalg"
 
 // Finish ends a fit that has fewer than Rounds sums, and leaves a complete one as it is. It reports
 // whether the mixture has a covariance: without one, all samples of a class have the same layout.

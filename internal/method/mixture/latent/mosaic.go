@@ -3,7 +3,7 @@ package latent
 import (
 	"slices"
 
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
 // A Gaussian's outlines wobble, and the network does not straighten them. So rotated images have one more

@@ -1,9 +1,9 @@
 package latent
 
 import (
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/method/mixture/pose"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
 // A Gaussian over straight edges at all angles draws blobs. So where images have no upright, as those

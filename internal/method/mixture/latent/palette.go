@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
 // An image's palette is its mean colour in each quantile of brightness: its histogram, and which

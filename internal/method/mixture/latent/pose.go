@@ -3,8 +3,8 @@ package latent
 import (
 	"slices"
 
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/method/mixture/pose"
-	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
 // A Gaussian over pixels cannot move an outline: it draws several faint ones. So each image is

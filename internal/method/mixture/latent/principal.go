@@ -3,8 +3,8 @@ package latent
 import (
 	"slices"
 
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
 // principal returns the largest count eigenvalues of a matrix and their vectors, by subspace iteration. No eigenvalue

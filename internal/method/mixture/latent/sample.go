@@ -3,8 +3,8 @@ package latent
 import (
 	"slices"
 
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
 // Start is a sample of a mixture, from which diffusion makes an image.

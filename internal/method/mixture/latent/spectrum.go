@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
-	"github.com/dploda/dploda/internal/numeric/dct"
-	"github.com/dploda/dploda/internal/numeric/fmath"
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/dct"
+	"github.com/dploda/dploda/internal/device/numeric/fmath"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
 // The frequencies at which bands end, as shares of Nyquist's. The first principal colour holds

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/numeric/dct"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/method/mixture/pose"
-	"github.com/dploda/dploda/internal/numeric/dct"
-	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
 // An image's features are the mean of each plane, the logarithm of its contrast, its pose, and then its

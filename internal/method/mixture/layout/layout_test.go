@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/method/mixture/pose"
-	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/phase/phasetest"
 )
 

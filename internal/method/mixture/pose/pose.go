@@ -2,8 +2,8 @@
 package pose
 
 import (
-	"github.com/dploda/dploda/internal/numeric/dct"
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/dct"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
 // Source: trials on the sets of tools/suite.py.

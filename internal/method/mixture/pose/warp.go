@@ -1,6 +1,6 @@
 package pose
 
-import "github.com/dploda/dploda/internal/numeric/warp"
+import "github.com/dploda/dploda/internal/device/numeric/warp"
 
 // Affine maps a point to another. Both coordinates run from -1 to 1 over an image, and the numbers
 // are the differences from the identity, by rows: xx, xy, x, yx, yy, y.

@@ -6,9 +6,9 @@ import (
 	"math"
 	"slices"
 
-	"github.com/dploda/dploda/internal/numeric/fmath"
-	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/data/regions"
+	"github.com/dploda/dploda/internal/device/numeric/fmath"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
 // An Outline is a star-shaped curve in the frame in which its region has unit second moments. An ellipse has the radius 2 there.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/regions"
 )
 
 func pixelsOf(h, w int, within func(y, x float64) bool) (pixels []int32) {

@@ -2,7 +2,7 @@ package outline
 
 import (
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
 // A Profile says how an image changes across an outline.

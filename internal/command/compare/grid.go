@@ -1,0 +1,218 @@
+// Package compare runs a grid of methods, budgets, shares of the images and seeds, and says what
+// came of it. Each cell is an ordinary run; this package reads no more of it than its report and
+// its statement, so that all it writes is made of released values (docs/evaluation.md#comparing-methods).
+package compare
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/method/stored"
+	"github.com/dploda/dploda/internal/run/runplan"
+	"github.com/dploda/dploda/internal/run/setup/forecast"
+	"github.com/dploda/dploda/internal/system/disk"
+	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/pipeline/results"
+)
+
+// Grid is a comparison in its folder, which need not be there yet.
+type Grid struct {
+	spec   *config.CompareSpec
+	out    string
+	points []*point
+	failed map[string]bool // folders of cells whose runs failed in this process
+}
+
+// point is a setting with its runs.
+type point struct {
+	Setting
+	problem      string // why there are none
+	final, trial quoted // trial only where rates are tuned
+}
+
+// quoted is a run but for its seed and rate, which change neither its ε nor its time.
+type quoted struct {
+	spec    *config.RunSpec
+	phases  []plan.Mechanism
+	base    string
+	trained int
+	hours   float64
+}
+
+// Cell is one run.
+type Cell struct {
+	Spec *config.RunSpec
+	// Folder is named by a hash of all that the run depends on but its images, which are the
+	// same for all. With share/report.json in it the cell is done.
+	Folder string
+
+	of *quoted
+}
+
+// New lays the grid out and calibrates each setting. It opens no private file. With a time to
+// measure for, it measures each method on this machine.
+func New(ctx context.Context, spec *config.CompareSpec, out string, measure time.Duration) (*Grid, error) {
+	if err := stored.RefuseComparison(spec); err != nil {
+		return nil, err
+	}
+	q := quoter{spec: spec, source: disk.Find(spec.Base, spec.Data.Beside), measure: measure, rates: map[string]*forecast.Rates{}}
+	if slices.ContainsFunc(spec.Methods, func(m string) bool { return m != config.MethodDirect }) {
+		var err error
+		if q.base, err = pretrained.Load(q.source); err != nil {
+			return nil, err
+		}
+		if i := q.base.Traits.Image; slices.Contains(spec.Methods, config.MethodDirect) && [3]int(spec.Direct.Image) != i {
+			return nil, fmt.Errorf("all methods read the same images, and the base takes others than the direct classifier: set direct.image: [%d, %d, %d]", i[0], i[1], i[2])
+		}
+	}
+	g := &Grid{spec: spec, out: out, failed: map[string]bool{}}
+	for _, epsilon := range spec.Epsilons {
+		for _, share := range spec.Shares {
+			for _, method := range spec.Methods {
+				p, err := q.point(ctx, Setting{method, epsilon, share})
+				if err != nil {
+					return nil, err
+				}
+				g.points = append(g.points, p)
+			}
+		}
+	}
+	if !slices.ContainsFunc(g.points, func(p *point) bool { return p.problem == "" }) {
+		return nil, fmt.Errorf("no cell can run; the first: %s", g.points[0].problem)
+	}
+	return g, nil
+}
+
+// quoter makes points.
+type quoter struct {
+	spec    *config.CompareSpec
+	source  string
+	base    *pretrained.Base
+	measure time.Duration
+	rates   map[string]*forecast.Rates // by method
+}
+
+func (q *quoter) point(ctx context.Context, s Setting) (*point, error) {
+	p := &point{Setting: s}
+	err := q.quote(ctx, p, &p.final, !q.spec.Data.Public)
+	if err == nil && p.problem == "" && len(q.spec.Tune) > 0 {
+		err = q.quote(ctx, p, &p.trial, true)
+	}
+	return p, cmp.Or(err, ctx.Err())
+}
+
+// quote fills in one of a point's runs or else its problem, which follows from the config alone.
+func (q *quoter) quote(ctx context.Context, p *point, to *quoted, scored bool) (err error) {
+	var r *runplan.Plan
+	if to.spec, err = byRule(q.spec, q.base, p.Setting, scored); err == nil {
+		r, err = runplan.ResolveAt(to.spec, q.source)
+	}
+	if err != nil {
+		// Results are handed on, and name no folder.
+		p.problem = strings.NewReplacer(q.source, filepath.Base(q.source), q.spec.Base, filepath.Base(q.spec.Base)).Replace(err.Error())
+		return nil
+	}
+	to.phases, to.base, to.trained = r.Mechanisms, runplan.BaseDigest(r.Base), r.Dim()
+	if q.measure == 0 {
+		return nil
+	}
+	if q.rates[p.Method] == nil {
+		if q.rates[p.Method], err = forecast.Measure(ctx, r, q.measure); err != nil {
+			return fmt.Errorf("measure %s on this machine: %w", p.Method, err)
+		}
+	}
+	to.hours = forecast.Local(r, q.rates[p.Method]).Total
+	return nil
+}
+
+func (g *Grid) cell(p *point, of *quoted, seed int, factor float64) *Cell {
+	spec := varied(*of.spec, p.Setting, seed, factor)
+	if earlier := stored.EarlierCell(spec); earlier != nil { // a stored cell must not spend its ε again
+		if c := g.cellOf(earlier, of); disk.Exists(c.Folder) {
+			return c
+		}
+	}
+	return g.cellOf(spec, of)
+}
+
+func (g *Grid) cellOf(spec *config.RunSpec, of *quoted) *Cell {
+	hash := sha256.Sum256([]byte(spec.Hash() + of.base))
+	return &Cell{Spec: spec, Folder: filepath.Join(g.out, cellsFolder, fmt.Sprintf("%s-%x", spec.Name, hash[:8])), of: of}
+}
+
+// trials are a point's runs at each factor of its rate, the one nearest to the rule's first.
+func (g *Grid) trials(p *point) (cells []*Cell, factors []float64) {
+	if p.problem != "" {
+		return nil, nil
+	}
+	factors = slices.SortedStableFunc(slices.Values(g.spec.Tune), func(a, b float64) int {
+		return cmp.Compare(math.Abs(math.Log(a)), math.Abs(math.Log(b)))
+	})
+	for _, factor := range factors {
+		cells = append(cells, g.cell(p, &p.trial, 0, factor))
+	}
+	return cells, factors
+}
+
+// finals are a point's runs for each seed, at the rate whose trial did best on held-out units.
+// There are none until all trials are done: a later one could change the choice, and the ε of the
+// first would be lost.
+func (g *Grid) finals(p *point) (cells []*Cell, err error) {
+	if p.problem != "" {
+		return nil, nil
+	}
+	trials, factors := g.trials(p)
+	chosen, best := 1.0, -1.0
+	for i, c := range trials {
+		report, err := c.report()
+		if report == nil {
+			return nil, err
+		}
+		if s := report.Score; s != nil && s.Accuracy != nil && *s.Accuracy > best {
+			chosen, best = factors[i], *s.Accuracy
+		}
+	}
+	for seed := 1; seed <= g.spec.Seeds; seed++ {
+		cells = append(cells, g.cell(p, &p.final, seed, chosen))
+	}
+	return cells, nil
+}
+
+// cells are a point's trials, and its finals once these are decided.
+func (g *Grid) cells(p *point) (cells []*Cell, decided bool, err error) {
+	trials, _ := g.trials(p)
+	finals, err := g.finals(p)
+	return slices.Concat(trials, finals), finals != nil || p.problem != "", err
+}
+
+// maxReport bounds a report.json.
+const maxReport = 1 << 26
+
+// report is nil until the cell is done.
+func (c *Cell) report() (*results.Report, error) {
+	path := filepath.Join(c.Folder, "share", "report.json")
+	content, err := disk.ReadAtMost(path, maxReport)
+	if errors.Is(err, fs.ErrNotExist) || unfinished(c.Folder) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	report := new(results.Report)
+	if err := json.Unmarshal(content, report); err != nil {
+		return nil, fmt.Errorf("%s is damaged; bring it back, or remove the cell's folder to run it anew: %w", path, err)
+	}
+	return report, nil
+}

@@ -1,0 +1,276 @@
+package compare
+
+import (
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"gonum.org/v1/gonum/stat"
+
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/network/hub"
+	"github.com/dploda/dploda/pipeline/privacy"
+	"github.com/dploda/dploda/pipeline/results"
+)
+
+// Format is the version of results.json.
+const Format = 1
+
+// The files of share/ beside the plots.
+const (
+	ResultsFile  = privacy.ComparisonResults
+	PageFile     = "comparison.html"
+	markdownFile = "table.md"
+	latexFile    = "table.tex"
+)
+
+// Results is share/results.json. It is made of the config and the cells' reports.
+type Results struct {
+	Format int    `json:"format"`
+	Name   string `json:"name"`
+	// Public says that the images are declared public, and accuracies exact.
+	Public bool    `json:"public"`
+	Unit   string  `json:"unit"` // what nominal sizes count: images or units
+	Delta  float64 `json:"delta"`
+	// DomainEpsilon and DomainDelta cover all cells together, and so this file; absent where the
+	// images are public.
+	DomainEpsilon float64 `json:"domain_epsilon,omitempty"`
+	DomainDelta   float64 `json:"domain_delta,omitempty"`
+	// Overdrawn says that they do not: charges counted after a restore exceed the domain's budget.
+	Overdrawn bool `json:"overdrawn,omitempty"`
+	// EarlierAdapters were trained on private images and are in the base. Their ε adds to the domain's.
+	EarlierAdapters []string `json:"earlier_private_adapters,omitempty"`
+	Protocol        []string `json:"protocol"`
+	Rows            []Row    `json:"rows"`
+	Claims          []Claim  `json:"claims"`
+	// Failed and Left count the cells whose runs failed, and the others that are not done. Both
+	// are 0 on private images.
+	Failed int `json:"cells_failed"`
+	Left   int `json:"cells_left"`
+}
+
+// Row is what came of a setting.
+type Row struct {
+	Setting
+	Rule              // with the rate that was chosen
+	Trials  []Outcome `json:"trials,omitempty"`
+	Seeds   []Outcome `json:"seeds"`
+	Problem string    `json:"problem,omitempty"` // why it has no accuracy, or what is wrong with some
+	// Mean and Deviation are over the seeds that have an accuracy; the second needs two.
+	Mean      *float64 `json:"mean,omitempty"`
+	Deviation *float64 `json:"deviation,omitempty"`
+}
+
+// Outcome is what came of a cell.
+type Outcome struct {
+	Cell         string  `json:"cell"` // its folder in cells/
+	Seed         uint64  `json:"seed"`
+	LearningRate float64 `json:"learning_rate"`
+	// Accuracy is on the real test images, and the mean over Classifiers; for trials and for
+	// private images it is that of the noisy count, and Noise its standard deviation.
+	Accuracy     *float64           `json:"accuracy,omitempty"`
+	Noise        float64            `json:"noise,omitempty"`
+	Classifiers  map[string]float64 `json:"classifiers,omitempty"`
+	EpsilonSpent *float64           `json:"epsilon_spent,omitempty"`
+	Problem      string             `json:"problem,omitempty"`
+	Seconds      float64            `json:"seconds,omitempty"` // of its stages, for public images
+	Device       string             `json:"device,omitempty"`
+	Version      string             `json:"version,omitempty"`
+}
+
+// The problems of cells without a report. Why a run failed may name folders, and is said at the
+// terminal.
+const (
+	runFailed = "its run failed"
+	notRun    = "not run yet"
+)
+
+// results takes what it says of the budget from the statement, which is nil for public images.
+func (g *Grid) results(s *privacy.Comparison) (*Results, error) {
+	r := &Results{Format: Format, Name: g.spec.Name, Public: g.spec.Data.Public, Unit: "images", Delta: g.spec.Privacy.Delta, Protocol: g.protocol()}
+	if g.spec.Data.Grouped() {
+		r.Unit = "units"
+	}
+	if s != nil {
+		r.DomainEpsilon, r.DomainDelta, r.Overdrawn, r.EarlierAdapters = s.Domain.Limit(), s.Domain.Delta, s.Domain.Overdrawn, s.EarlierAdapters
+	}
+	for _, p := range g.points {
+		row, err := g.row(p)
+		if err != nil {
+			return nil, err
+		}
+		r.Rows = append(r.Rows, row)
+	}
+	cells, undecided, err := g.pending()
+	r.Failed, r.Left, r.Claims = len(g.failed), len(cells)+len(undecided)-len(g.failed), judge(r.Rows)
+	return r, err
+}
+
+func (g *Grid) row(p *point) (Row, error) {
+	row := Row{Setting: p.Setting, Rule: p.rule(), Problem: p.problem, Seeds: []Outcome{}}
+	cells, _, err := g.cells(p)
+	if err != nil || p.problem != "" {
+		return row, err
+	}
+	for _, c := range cells {
+		o, err := g.outcome(c)
+		if err != nil {
+			return row, err
+		}
+		if o.Seed == 0 {
+			row.Trials = append(row.Trials, o)
+		} else {
+			row.Seeds, row.LearningRate = append(row.Seeds, o), o.LearningRate
+		}
+	}
+	row.summarise()
+	return row, nil
+}
+
+// summarise says what the seeds have in common.
+func (r *Row) summarise() {
+	of, what := r.Seeds, "seeds"
+	if len(of) == 0 {
+		of, what = r.Trials, "trials"
+	}
+	var problems []string
+	for _, o := range of {
+		n := 0
+		for _, other := range of {
+			if other.Problem == o.Problem {
+				n++
+			}
+		}
+		if text := fmt.Sprintf("%d of %d %s: %s", n, len(of), what, o.Problem); o.Problem != "" && !slices.Contains(problems, text) {
+			problems = append(problems, text)
+		}
+	}
+	r.Problem = strings.Join(problems, "; ")
+	if all := r.accuracies(); len(all) > 0 {
+		mean, deviation := stat.MeanStdDev(all, nil)
+		if r.Mean = &mean; len(all) > 1 {
+			r.Deviation = &deviation
+		}
+	}
+}
+
+func (r *Row) accuracies() (all []float64) {
+	for _, o := range r.Seeds {
+		if o.Accuracy != nil {
+			all = append(all, *o.Accuracy)
+		}
+	}
+	return all
+}
+
+func (g *Grid) outcome(c *Cell) (Outcome, error) {
+	o := Outcome{Cell: filepath.Base(c.Folder), Seed: c.Spec.Seed, LearningRate: c.Spec.Finetune.LearningRate}
+	report, err := c.report()
+	switch {
+	case report != nil:
+		o.read(report, g.spec.Data.Public)
+	case g.failed[c.Folder]:
+		o.Problem = runFailed
+	default:
+		o.Problem = notRun
+	}
+	return o, err
+}
+
+// read takes in a report. Of a cell with a score it reads no test accuracy, which so chooses nothing.
+func (o *Outcome) read(r *results.Report, public bool) {
+	o.EpsilonSpent, o.Device, o.Version = r.EpsilonSpent, r.Device, r.Version
+	if r.Failure != nil {
+		o.Problem = r.Failure.Headline()
+	}
+	if public {
+		for _, seconds := range r.Seconds {
+			o.Seconds += seconds
+		}
+		o.Seconds = digits(o.Seconds, 3)
+	}
+	if s := r.Score; s != nil {
+		if o.Accuracy, o.Noise = s.Accuracy, s.Error; s.Accuracy == nil {
+			o.Problem = s.Sentence()
+		}
+		return
+	}
+	var all []float64
+	o.Classifiers = map[string]float64{}
+	for _, c := range r.Classifiers {
+		if c != nil && c.Test != nil {
+			o.Classifiers[c.Name], all = c.Test.Right, append(all, c.Test.Right)
+		}
+	}
+	if len(all) > 0 {
+		mean := stat.Mean(all, nil)
+		o.Accuracy = &mean
+	}
+}
+
+// protocol is what a figure says nothing without.
+func (g *Grid) protocol() (lines []string) {
+	s, t := g.spec, g.spec.Training
+	say := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
+	judges := s.Evaluate.Classifiers
+	if s.Data.Public {
+		say("Accuracy is exact, on the real test images.")
+	} else {
+		judges = judges[:1]
+		cost := fmt.Sprintf("alone would cost ε = %g, which ", s.Score.Epsilon)
+		if s.Score.Parallel {
+			cost = ""
+		}
+		say("Accuracy is a noisy count on a share of %g that no cell trains on. The count %sis inside each cell's ε.", s.Score.HeldOut, cost)
+	}
+	say("Every method takes DP-SGD with Adam on batches of %d, or a third of its images if that is less; copies of each: %d. Adjacency: %s.", t.Batch, t.Copies, s.Privacy.Adjacency)
+	if slices.Contains(s.Methods, config.MethodDirect) {
+		say("direct trains a small tanh CNN on the images themselves, for %d steps.", t.DirectSteps)
+	}
+	if slices.ContainsFunc(s.Methods, func(m string) bool { return m != config.MethodDirect }) {
+		base, published := hub.Name(s.Base)
+		if !published {
+			base = filepath.Base(s.Base)
+		}
+		say("Generators fine-tune the base %s for %d steps, adapters at rank %d, and draw %d images in %d steps of %s. These train %s for %d epochs.",
+			base, t.Steps, t.Rank, s.Sample.Images, s.Sample.Steps, s.Sample.Sampler, strings.Join(judges, " and "), s.Evaluate.Epochs)
+		if !s.Data.Public {
+			say("A scored classifier that does not fit its images by then is trained for longer.")
+		}
+		if t.FullSteps > 0 {
+			say("Full fine-tuning takes %d steps instead.", t.FullSteps)
+		}
+	}
+	if len(s.Tune) > 0 {
+		say("Each method's learning rate is the best of %d at its setting, by a noisy count on held-out training images.", len(s.Tune))
+	} else {
+		say("Learning rates follow from one rule, and were not tuned for these images.")
+	}
+	return lines
+}
+
+// files are those of share/, by their names.
+func (r *Results) files() (map[string][]byte, error) {
+	content, err := json.MarshalIndent(r, "", "  ")
+	if err != nil {
+		return nil, err
+	}
+	t := r.table()
+	files := map[string][]byte{ResultsFile: append(content, '\n'), markdownFile: r.markdown(t), latexFile: r.latex(t)}
+	figures := r.figures()
+	for i := range figures {
+		f := &figures[i]
+		plot := f.plot()
+		if files[f.Name+".png"], err = plot.PNG(); err != nil {
+			return nil, fmt.Errorf("draw %s: %w", f.Name, err)
+		}
+		if f.SVG, err = plot.SVG(); err != nil {
+			return nil, err
+		}
+		files[f.Name+".svg"] = f.SVG
+	}
+	files[PageFile], err = r.page(t, figures)
+	return files, err
+}

@@ -1,0 +1,19 @@
+package rundir
+
+import (
+	"encoding/json"
+	"path/filepath"
+
+	"github.com/dploda/dploda/internal/system/disk"
+)
+
+// IdentityFile holds a run's Identity.
+var IdentityFile = filepath.Join("private", "identity.json")
+
+// ReadIdentity reads the identity in a run's folder, without locking the folder.
+func ReadIdentity(folder string) (id Identity, ok bool) {
+	const maxSize = 1 << 20
+	content, err := disk.ReadRegular(filepath.Join(folder, IdentityFile), maxSize)
+	ok = err == nil && json.Unmarshal(content, &id) == nil
+	return id, ok
+}

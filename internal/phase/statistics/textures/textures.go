@@ -1,0 +1,58 @@
+// Package textures is the kind of statistics that fixed filters give. Package texture defines them.
+package textures
+
+import (
+	"sync"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/texture"
+	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/phase/statistics"
+)
+
+const whiteningName = "whitening"
+
+// Kind implements statistics.Kind.
+type Kind struct {
+	statistics.Info
+	image, thumbnail device.Shape
+	pyramid          *texture.Pyramid
+	whitening        []float32 // [level][texture.WhiteningSize]
+	steering         *Steering
+}
+
+// New has no whitening until Prior is called, or its tensors are read from a file. Source: trials on the sets of tools/suite.py.
+func New(image, thumbnail device.Shape, depth texture.Depth, steering *Steering) *Kind {
+	weights, biases := texture.Filters(image.C)
+	p := texture.New(image.C, [2]int{image.H, image.W}, [2]int{thumbnail.H, thumbnail.W}, depth, weights, biases)
+	k := &Kind{image: image, thumbnail: thumbnail, pyramid: p, whitening: make([]float32, len(p.Levels)*texture.WhiteningSize), steering: steering}
+	k.Info = statistics.Info{
+		Name: "texture statistics", Blocks: p.Blocks, Structure: sync.OnceValue(p.Structure), Share: 2, MinDeviation: 0.02, RawMetric: true,
+		Constant: []safetensors.Tensor{
+			{Name: "filters", Dims: texture.FilterDims(image.C), Data: weights},
+			{Name: "biases", Dims: []int{len(biases)}, Data: biases},
+		},
+		Fitted: []safetensors.Tensor{{Name: whiteningName, Dims: []int{len(p.Levels), texture.WhiteningSize}, Data: k.whitening}},
+	}
+	return k
+}
+
+// Record implements statistics.Network.
+func (k *Kind) Record(g *statistics.Graph) device.Value {
+	p := k.pyramid
+	if g.Shape(g.Image) != k.image {
+		p = p.Thumbnails()
+	}
+	whitening := k.whitening[len(k.whitening)-len(p.Levels)*texture.WhiteningSize:]
+	return g.Texture(g.Image, p, g.Constant(whiteningName, whitening, len(p.Levels), texture.WhiteningSize))
+}
+
+// Augment implements statistics.Network. The filters see the whole image.
+func (*Kind) Augment(device.Stream, int, statistics.Example) error { return nil }
+
+// Cost implements statistics.Kind.
+func (k *Kind) Cost(l statistics.Load) statistics.Cost {
+	const step, cached = 2.5, 0.3 // the latter in passes on a thumbnail
+	small := float64(k.thumbnail.Len()) / float64(k.image.Len())
+	return statistics.Cost{Name: "guide", Cached: cached * small, Steering: step * (float64(l.Steps) + float64(small*float64(l.ThumbnailSteps)))}
+}

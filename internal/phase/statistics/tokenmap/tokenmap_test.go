@@ -1,0 +1,29 @@
+package tokenmap
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
+	"github.com/dploda/dploda/internal/nn/vit"
+	"github.com/dploda/dploda/internal/phase/statistics"
+	"github.com/dploda/dploda/internal/phase/statistics/statisticstest"
+)
+
+func TestACropOfAMapHasTheTokensAtItsPlaces(t *testing.T) {
+	encoder, image := vit.Random(1), device.Shape{C: 3, H: 21, W: 32}
+	s := ShapeOf(encoder, image)
+	p, x := NewProjection(s, encoder.Width, s.Grid), statisticstest.Images(image, 1)
+	if err := p.Fit(encoder, image, s.Grid, WholeBox); err != nil || s.Grid != [2]int{4, 6} {
+		t.Fatal(s, err)
+	}
+	view := View{s.Layers, s.Grid, WholeBox, p.Project}
+	tokens := statisticstest.Extract(t, view, image, encoder, x...)[0]
+	view.Head = func(g *statistics.Graph, net *vit.Network) device.Value { return s.Transform(g, p.Project(g, net)) }
+	got := s.Crop(statisticstest.Extract(t, view, image, encoder, x...)[0], []float32{0.25, 0.5, 0.5, 0.5}, [2]int{2, 3})
+	want := slices.Concat(tokens[9*s.Channels:12*s.Channels], tokens[15*s.Channels:18*s.Channels])
+	if linalg.AddScaled(got, -1, want); !(linalg.Norm(got) < 1e-5*linalg.Norm(want)) {
+		t.Errorf("tokens of norm %v are off by %v", linalg.Norm(want), linalg.Norm(got))
+	}
+}

@@ -1,0 +1,239 @@
+package task
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/clip"
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/system/safeguard"
+	"github.com/dploda/dploda/model/autoencoder"
+	"github.com/dploda/dploda/model/diffusion"
+)
+
+// The further inputs of a training list; the denoiser's own are named in
+// package diffusion.
+const (
+	TargetInput = "target"
+	WeightInput = "weight" // of the example's loss: 1, or 0 in an unused lane
+	LossOutput  = "loss"   // of each lane, times its weight
+)
+
+// Gradient computes, for each example of a step (a unit of protection with all
+// its images), the gradient of the denoising loss summed over its copies, clips
+// it and adds it to the sum as integers, with the side coordinates of the
+// mechanism.
+type Gradient struct {
+	Mechanism   plan.Mechanism    // its ClipNorm is the newest parameters'
+	Executable  device.Executable // gradient list with LossOutput, device.PerExample
+	Lanes       int
+	Preparation *diffusion.Preparation
+	Time        [][]float32 // time input of each timestep
+	Data        dataset.Dataset
+	Latents     *autoencoder.Latents // of Data; nil: the network sees pixels
+	Units       *dataset.Units       // of Data; ids count them
+	Absent      float64              // clip.Indicator's; 0 where the clipping norm stays
+	Copies      int                  // K: noise draws of an example, averaged before clipping
+	Threads     int                  // that have a stream each
+	Loaders     int                  // goroutines that fill the lanes of one stream; 0 means 1
+	MicroBatch  int                  // examples computed together, at most Lanes; 0: as many; changes no bit
+	// Feed, unless it is nil, fills a lane in the place of Preparation and Time: for a
+	// list of another loss than the denoiser's.
+	Feed func(s device.Stream, lane int, d *draws.Draws, id uint32, k int, image []uint8, label int) error
+
+	weights []float32
+	channel []float32 // zeros for the base's prototype channel, as in sampling; nil without one
+	threads []*gradientThread
+}
+
+// gradientThread is what one goroutine needs, allocated once.
+type gradientThread struct {
+	stream   device.Stream
+	examples []*diffusion.Example
+	losses   []float64 // of each lane, summed over the copies in their order
+	sum      []int32
+	count    int32 // of the examples in sum
+	pace     pace
+}
+
+// Prepare allocates the streams. It must be called once, before the first step.
+func (g *Gradient) Prepare() error {
+	if g.MicroBatch < 0 || g.MicroBatch > g.Lanes {
+		return fmt.Errorf("workers.micro_batch must be 0 to %d on this device, not %d", g.Lanes, g.MicroBatch)
+	}
+	g.MicroBatch = cmp.Or(g.MicroBatch, g.Lanes)
+	g.weights = make([]float32, g.Mechanism.GradientDim())
+	for range max(1, g.Threads) {
+		stream, err := g.Executable.NewStream()
+		if err != nil {
+			return err
+		}
+		t := &gradientThread{stream: stream, losses: make([]float64, g.Lanes), sum: make([]int32, g.Mechanism.Dim)}
+		if g.Feed == nil {
+			g.prepareExamples(t)
+		}
+		for lane := range g.Lanes {
+			if err := stream.SetInput(WeightInput, lane, []float32{1}); err != nil {
+				return err
+			}
+		}
+		g.threads = append(g.threads, t)
+	}
+	return nil
+}
+
+// prepareExamples allocates what the denoiser's inputs are made in.
+func (g *Gradient) prepareExamples(t *gradientThread) {
+	for range g.Lanes {
+		t.examples = append(t.examples, g.Preparation.NewExample())
+	}
+	if grid := g.Preparation.Codec.Grid(); g.Preparation.PrototypeChannels > 0 {
+		g.channel = make([]float32, g.Preparation.PrototypeChannels*grid.H*grid.W)
+	}
+}
+
+// SetParameters implements worker.Task.
+func (g *Gradient) SetParameters(state []byte) error {
+	clipNorm, err := DecodeParameters(state, g.weights)
+	if err != nil {
+		return err
+	}
+	now := g.Mechanism
+	now.ClipNorm = clipNorm
+	if err := now.Validate(); err != nil {
+		return err
+	}
+	g.Mechanism = now
+	return g.Executable.SetTrainable(g.weights)
+}
+
+// Accumulate implements worker.Task.
+func (g *Gradient) Accumulate(ctx context.Context, _ uint64, key [32]byte, ids []uint32, sum []int32) error {
+	dim := g.Mechanism.Dim
+	if len(sum) != dim+1 {
+		return fmt.Errorf("a sum of %d coordinates for a gradient of %d", len(sum), dim)
+	}
+	d := draws.New(draws.Key(key))
+	groups := make(chan []uint32)
+	eg, ctx := errgroup.WithContext(ctx)
+	eg.Go(func() error {
+		defer close(groups)
+		for len(ids) > 0 {
+			n := min(g.MicroBatch, len(ids))
+			select {
+			case groups <- ids[:n]:
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+			ids = ids[n:]
+		}
+		return nil
+	})
+	threads := device.NewThreads(len(g.threads), len(g.threads))
+	for _, t := range g.threads {
+		threads.Lend(t.stream)
+		eg.Go(func() error {
+			defer threads.Done()
+			return safeguard.Contain(func() error { return g.consume(ctx, t, d, groups) })
+		})
+	}
+	err := eg.Wait()
+	for _, t := range g.threads {
+		if err == nil {
+			addTo(sum, t.sum)
+			sum[dim] += t.count
+		}
+		clear(t.sum) // nothing un-noised rests
+		clear(t.losses)
+		t.count = 0
+		t.stream.ZeroGradient()
+	}
+	return err
+}
+
+// consume is one thread's part of a share.
+func (g *Gradient) consume(ctx context.Context, t *gradientThread, d *draws.Draws, groups <-chan []uint32) error {
+	for group := range groups {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := g.group(t, d, group); err != nil {
+			return err
+		}
+		t.count += int32(len(group))
+	}
+	return nil
+}
+
+// group adds the contributions of the examples of one micro-batch to t.sum.
+func (g *Gradient) group(t *gradientThread, d *draws.Draws, ids []uint32) error {
+	t.stream.ZeroGradient()
+	clear(t.losses)
+	for k := range g.Copies {
+		if err := device.EachLane(len(ids), max(1, g.Loaders), func(_, lane int) error {
+			return g.load(t, d, lane, ids[lane], k)
+		}); err != nil {
+			return err
+		}
+		if err := t.run(); err != nil {
+			return err
+		}
+		if err := t.addLosses(len(ids)); err != nil {
+			return err
+		}
+	}
+	return clip.AddGradients(t.sum, t.stream, len(ids), t.losses, g.Copies, g.Absent, g.Mechanism)
+}
+
+// addLosses adds the losses of the last Run to those of the copies before it.
+func (t *gradientThread) addLosses(n int) error {
+	var loss [1]float32
+	for lane := range n {
+		if err := t.stream.Output(LossOutput, lane, loss[:]); err != nil {
+			return err
+		}
+		t.losses[lane] += float64(loss[0])
+	}
+	return nil
+}
+
+// load puts copy k of an example into a lane.
+func (g *Gradient) load(t *gradientThread, d *draws.Draws, lane int, id uint32, k int) error {
+	images, err := imagesOf(g.Units, id)
+	if err != nil {
+		return err
+	}
+	i := int(images[turn(d, id, k, len(images))])
+	source, label := Source{g.Data, g.Latents}, g.Data.Label(i)
+	if g.Feed != nil {
+		return g.Feed(t.stream, lane, d, id, k, g.Data.Image(i), label)
+	}
+	e := t.examples[lane]
+	if err := source.Prepare(g.Preparation, e, d, uint64(id), k, i, g.channel); err != nil {
+		return err
+	}
+	return LoadExample(t.stream, lane, e, g.Time)
+}
+
+// LoadExample puts a prepared training example into a lane of a training list.
+func LoadExample(s device.Stream, lane int, e *diffusion.Example, time [][]float32) error {
+	if err := s.SetInput(diffusion.SampleInput, lane, e.Sample); err != nil {
+		return err
+	}
+	if err := s.SetInput(diffusion.TimeInput, lane, time[e.Timestep]); err != nil {
+		return err
+	}
+	if err := s.SetInput(TargetInput, lane, e.Target); err != nil {
+		return err
+	}
+	if e.Class < 0 {
+		return nil
+	}
+	return s.SetIndex(diffusion.ClassIndex, lane, e.Class)
+}

@@ -1,0 +1,63 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/nn/classifier"
+	"github.com/dploda/dploda/internal/run/evaluate"
+	"github.com/dploda/dploda/pipeline/results"
+)
+
+// tryFeatures takes the distance of two held-out images from themselves: what cannot be
+// compared is to be known before a run spends its budget.
+func tryFeatures(ctx context.Context, p *prepared) error {
+	if p.features == nil {
+		return nil
+	}
+	for _, set := range []struct {
+		what string
+		n    int
+	}{{"held-out", p.test.Len()}, {"training", p.data.Train.Images.Len()}, {"synthetic", p.Spec.Sample.Images}} {
+		if set.n < 2 {
+			return fmt.Errorf("evaluate.features: a Fréchet distance needs at least two %s images, not %d; leave "+
+				"evaluate.features out, or give more", set.what, set.n)
+		}
+	}
+	g, err := p.features.Gaussian(ctx, p.dev, 1, evaluate.First(p.test, 2))
+	if err == nil {
+		_, err = classifier.Frechet(g, g)
+	}
+	if err != nil {
+		return fmt.Errorf("evaluate.features: %s: %w", p.Spec.Evaluate.Features, err)
+	}
+	return nil
+}
+
+// frechet compares the synthetic images with real held-out ones, and as many real
+// training images with the same; nil without features.
+func frechet(ctx context.Context, p *prepared, synthetic dataset.Dataset) (*results.Frechet, error) {
+	if p.features == nil {
+		return nil, nil
+	}
+	training := evaluate.Spread(p.data.Train.Images, synthetic.Len())
+	report := &results.Frechet{
+		SyntheticImages: synthetic.Len(), RealImages: p.test.Len(), TrainingImages: training.Len(),
+		Features: p.features.Name, FeaturesHash: p.features.Hash, Dimensions: p.features.Dimensions,
+	}
+	var fitted [3]*classifier.Gaussian
+	for i, images := range []classifier.Images{p.test, synthetic, training} {
+		var err error
+		if fitted[i], err = p.features.Gaussian(ctx, p.dev, runtime.NumCPU(), images); err != nil {
+			return nil, err
+		}
+	}
+	var err error
+	if report.Distance, err = classifier.Frechet(fitted[0], fitted[1]); err != nil {
+		return nil, err
+	}
+	report.RealDistance, err = classifier.Frechet(fitted[0], fitted[2])
+	return report, err
+}

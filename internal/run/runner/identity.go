@@ -1,0 +1,135 @@
+package runner
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/method/stored/misread"
+	"github.com/dploda/dploda/internal/phase/dpsgd"
+	"github.com/dploda/dploda/internal/phase/task"
+	"github.com/dploda/dploda/internal/run/runner/rundata"
+	"github.com/dploda/dploda/internal/run/runplan"
+)
+
+// identify reads or makes the run's identity, refuses other images or another base than it began with,
+// and gives the plan the mechanisms that it was admitted with.
+func identify(s *session, source rundata.Source, data *rundata.Data) (*rundir.Identity, error) {
+	id := new(rundir.Identity)
+	err := s.folder.ReadJSON(rundir.IdentityFile, id)
+	if errors.Is(err, fs.ErrNotExist) && s.Spec.Sites != nil {
+		err = recallIdentity(s, id)
+	}
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		id, err = s.exec.newIdentity(s, data)
+	case err == nil:
+		err = checkSameImages(id, source, data, s.exec.profile().beginAnew)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if !id.Headroom {
+		s.DropHeadroom()
+	}
+	s.SelectByFirstImage = !id.UnitCoins
+	return id, checkSameBase(s.Plan, id)
+}
+
+// draftIdentity returns a new run's identity without its id, and without device types unless the config names some.
+func draftIdentity(resolved *runplan.Plan, data *rundata.Data) *rundir.Identity {
+	key := make([]byte, 32)
+	rand.Read(key)
+	return &rundir.Identity{
+		DataKey:         key,
+		Fingerprint:     data.Train.Fingerprint(key),
+		TestFingerprint: data.Scored.Fingerprint(key),
+		Base:            runplan.BaseDigest(resolved.Base) + resolved.EncoderHash(),
+		EncoderSettings: resolved.Encoder.Settings(),
+		Kinds:           slices.Sorted(slices.Values(resolved.Spec.Workers.Kinds)),
+		Contributions:   task.Version,
+		Headroom:        true,
+		UnitCoins:       resolved.Spec.Guide != nil || resolved.Spec.Direct.IsGuide(),
+	}
+}
+
+func storeIdentity(folder *rundir.Folder, id *rundir.Identity) error {
+	content, err := json.Marshal(id)
+	if err != nil {
+		return err
+	}
+	return folder.WriteFile(rundir.IdentityFile, content)
+}
+
+func checkSameImages(id *rundir.Identity, source rundata.Source, data *rundata.Data, beginAnew string) error {
+	if data.Match(id) {
+		return nil
+	}
+	what := "the images, or their units,"
+	if source.Spec.Data.Annotations != nil {
+		what = "the images, their masks or boxes, or their units,"
+	}
+	return fmt.Errorf("%s are not those that this run began with; %s. %s",
+		what, remedyForOtherImages(id, source, beginAnew), misread.Remedy)
+}
+
+// checkSameBase refuses another base or encoder than the run began with.
+func checkSameBase(resolved *runplan.Plan, id *rundir.Identity) error {
+	if err := resolved.CheckEncoder(id); err != nil {
+		return err
+	}
+	then, began := *resolved.Base, strings.TrimSuffix(id.Base, resolved.EncoderHash())
+	if began == "" || began == runplan.BaseDigest(&then) {
+		return nil
+	}
+	if then.Knowledge = ""; began == runplan.BaseDigest(&then) {
+		return nil // the run does without what was added since
+	}
+	if then.Traits = then.Traits.WithoutScheduler(); began == runplan.BaseDigest(&then) {
+		return fmt.Errorf("this run overlooked the scheduler of base %s, and trained it as another type of network than "+
+			"it is: begin a new run with another --out, and give back what this one reserved with 'dploda ledger close %s'",
+			then.Source, ledger.RunID(id.RunID))
+	}
+	return fmt.Errorf("base %s is not what it was when this run began; restore it, or begin a new run with another --out",
+		then.Source)
+}
+
+// updateVersion says once that the run goes on with another version of the contributions than it began with.
+func updateVersion(s *session, id *rundir.Identity) error {
+	const sinceAbsent = 2 // the task.Version since which dpsgd.AbsentShare counts
+	if dpsgd.AbsentShare(s.Spec.Finetune) > 0 && id.Contributions < sinceAbsent {
+		return errors.New("this run adapts its clipping norm and was begun by another version of dploda, which counts " +
+			"clipped gradients in another way: go on with that version, or begin a new run with another --out")
+	}
+	if id.Contributions == task.Version {
+		return nil
+	}
+	s.obs.Note(fmt.Sprintf("this run goes on with version %d of an example's contribution, after version %d: "+
+		"its privacy is the same, its bits are of both", task.Version, id.Contributions))
+	id.Contributions = task.Version
+	return storeIdentity(s.folder, id)
+}
+
+// testRunID makes everything that depends on a run's id a function of the seed.
+func testRunID(testSeed uint64) (id [16]byte) {
+	sum := sha256.Sum256(binary.LittleEndian.AppendUint64([]byte("test run "), testSeed))
+	copy(id[:], sum[:])
+	return id
+}
+
+// drawID returns the id that the draws of samples depend on: the run's own or, in test mode, the same
+// for every run with the seed, whatever the ledger calls it.
+func (p *prepared) drawID() [16]byte {
+	if p.testMode() {
+		return testRunID(*p.opts.TestSeed)
+	}
+	return p.identity.RunID
+}

@@ -1,0 +1,167 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/run/evaluate/features"
+	"github.com/dploda/dploda/internal/run/runner/rundata"
+	"github.com/dploda/dploda/internal/run/setup/admission"
+	"github.com/dploda/dploda/internal/run/setup/forecast"
+	"github.com/dploda/dploda/internal/system/disk"
+)
+
+// prepared is a run whose images are open and checked, and whose identity is fixed.
+type prepared struct {
+	*session
+	source   rundata.Source
+	data     *rundata.Data
+	test     dataset.Dataset   // nil unless the images are declared public
+	features *features.Network // nil without evaluate.features
+	roster   *ledger.Roster    // nil in a run of one site
+	identity *rundir.Identity
+	dev      device.Device // of this process
+	kinds    []string      // the device types of the steps to come
+}
+
+// prepareStage opens the images and makes every check that costs no ε. It stores nothing that a later
+// call needs, so every call of Run goes through it.
+func prepareStage(ctx context.Context, s *session) (*prepared, error) {
+	roster, err := approvedRoster(s.Plan)
+	if err := cmp.Or(checkStart(s), err); err != nil {
+		return nil, err
+	}
+	network, err := features.Load(disk.Find(s.Spec.Evaluate.Features, s.Spec.Data.Beside), s.Base)
+	if err != nil {
+		return nil, err
+	}
+	s.obs.Stage("read the images")
+	source := newSource(s.Spec, s.opts, s.exec)
+	data, test, err := readImages(s, source)
+	if err != nil {
+		return nil, err
+	}
+	identity, err := identify(s, source, data)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.folder.Reconfigure(s.exec.storedConfig().Resolved()); err != nil {
+		return nil, err
+	}
+	dev, kinds, err := chooseDevices(s, identity)
+	if err != nil {
+		return nil, err
+	}
+	p := &prepared{s, source, data, test, network, roster, identity, dev, kinds}
+	if !s.folder.Done(rundir.StageFinetune) {
+		if err := checkBeforeSpending(ctx, p); err != nil {
+			return nil, err
+		}
+	}
+	return p, ctx.Err()
+}
+
+func (p *prepared) runID() ledger.RunID { return ledger.RunID(p.identity.RunID) }
+
+// allImages returns every set that the run reads.
+func (p *prepared) allImages() []dataset.Dataset { return withTest(p.data, p.test) }
+
+// withTest adds the public test images to a run's sets. They are scored without noise, and so must not
+// be private either.
+func withTest(data *rundata.Data, test dataset.Dataset) []dataset.Dataset {
+	if test == nil || data.Scored != nil {
+		return data.Sets()
+	}
+	return append(data.Sets(), test)
+}
+
+// checkStart refuses to spend the budget on a sampling that would end at once, or fill the disk.
+func checkStart(s *session) error {
+	if s.opts.Finish != nil && s.opts.Finish() && !s.folder.Done(rundir.StageFinetune) {
+		if err := checkClosed(s); err != nil {
+			return err
+		}
+	}
+	if s.Generative == nil || s.folder.Done(rundir.MarkAdmitted) {
+		return nil
+	}
+	if err := checkDisk(s.Plan, s.folder, s.exec.profile().imageCopies, 0); err != nil {
+		return fmt.Errorf("%w, or lower sample.images", err)
+	}
+	return nil
+}
+
+// checkClosed refuses --finish for a run that may still take private steps: only closing it ends them for good.
+func checkClosed(s *session) error {
+	state, err := s.exec.stateDir()
+	if err != nil {
+		return err
+	}
+	id, _ := rundir.ReadIdentity(s.opts.Out)
+	run, known := admission.SiteLedger(state).Run(id.RunID)
+	if run.Closed {
+		return nil
+	}
+	remedy := "leave --finish out"
+	if known && s.Spec.Sites == nil {
+		remedy += fmt.Sprintf(", or first end its private steps for good with 'dploda ledger close %s'", run.Admit.Run)
+	}
+	return fmt.Errorf("the run in %s has not begun to sample: %s", s.folder.Path(), remedy)
+}
+
+// checkBeforeSpending tries out all that could fail after a private step.
+func checkBeforeSpending(ctx context.Context, p *prepared) error {
+	if err := tryFeatures(ctx, p); err != nil {
+		return err
+	}
+	for _, caution := range forecast.Cautions(p.Plan) {
+		p.obs.Note(caution)
+	}
+	if err := updateVersion(p.session, p.identity); err != nil {
+		return err
+	}
+	if err := checkCapacity(p.Plan, p.opts, p.source, p.data); err != nil {
+		return inputs.NameOverlap(err, p.allImages()...)
+	}
+	if p.Network == nil {
+		return nil
+	}
+	p.obs.Stage("probe: two noiseless steps on public random images")
+	return probe(ctx, p.Plan, p.dev, p.exec.profile().probeThreads)
+}
+
+// chooseDevices returns the device of this process, and the device types of the steps to come. The
+// process takes the run's own type where it can.
+func chooseDevices(s *session, id *rundir.Identity) (device.Device, []string, error) {
+	dev, home := device.Device(choice.Current()), homeKinds(s.Spec, id)
+	if len(home) == 1 && choice.For(home[0]).Kind() != dev.Kind() {
+		dev = choice.Resume(home[0], s.obs)
+		s.log.Info("the run keeps its device type", "kind", dev.Kind())
+	}
+	for _, kind := range s.Spec.Workers.Kinds {
+		if _, err := choice.Lanes(kind); err != nil && !s.folder.Done(rundir.StageFinetune) {
+			return nil, nil, fmt.Errorf("workers.kinds: %w", err)
+		}
+	}
+	kinds, err := s.exec.kinds(s, home, dev.Kind())
+	return dev, kinds, err
+}
+
+// homeKinds returns the device types that a run belongs on: those that its config names, or else the
+// one that it began on. There is none if its identity does not say.
+func homeKinds(spec *config.RunSpec, id *rundir.Identity) []string {
+	if named := spec.Workers.Kinds; len(named) > 0 {
+		return slices.Sorted(slices.Values(named))
+	}
+	// Only a config can say how fast several types are. The last one is a GPU's, if any is.
+	return id.Kinds[max(0, len(id.Kinds)-1):]
+}

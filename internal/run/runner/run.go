@@ -1,0 +1,233 @@
+// Package runner carries a run out, from its config to what may be shared.
+//
+// A run is five stages, each a function of the results of those before it:
+//
+//	prepareStage   config and images     → prepared    every check that costs no ε
+//	fitStage       prepared              → model       the private phases
+//	sampleStage    model                 → samples     the synthetic images
+//	evaluateStage  samples               → evaluation  a classifier, scored on held-out units
+//	reportStage    samples, evaluation   → report      the statement and the rest of share/
+//
+// A stage stores its result in the run folder and then marks itself as done, so that the same
+// call resumes a run. The stages reach workers and ledger through an executor, which is either
+// this machine or one coordinator of a cluster. No stage asks which.
+package runner
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"time"
+
+	"github.com/dploda/dploda/coordinator"
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/format/owner"
+	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/phase/parts"
+	"github.com/dploda/dploda/internal/run/crew"
+	"github.com/dploda/dploda/internal/run/runplan"
+	"github.com/dploda/dploda/internal/system/buildinfo"
+	"github.com/dploda/dploda/internal/system/disk"
+	"github.com/dploda/dploda/internal/system/logs"
+	"github.com/dploda/dploda/internal/system/watch"
+	"github.com/dploda/dploda/pipeline/results"
+)
+
+// ErrComplete says that a run folder's run was complete before this call; its
+// report comes with it.
+var ErrComplete = errors.New("the run is complete")
+
+// RunOptions are what a run takes besides its config.
+type RunOptions struct {
+	Out        string  // the run folder
+	State      string  // the site's state folder; "" is $XDG_STATE_HOME/dploda, for the demo a throw-away one
+	Data       string  // takes the place of the config's folder
+	ExportData string  // where to write the drawn sets
+	Base       string  // where the base lies that the config names; "" where it says
+	TestSeed   *uint64 // reproducible, public data only, not private
+	Demo       bool
+	// OwnLedger gives a run on images declared public a throw-away ledger, as test mode does.
+	OwnLedger bool
+	LogJSON   bool // run.log holds JSON, an object a line
+	// Replica is set where this process is one coordinator of several.
+	Replica crew.Replica
+	// Owner is told what only the owner of private images may read: it must reach no
+	// log and no saved output. Nil: nobody is told.
+	Owner func(text string)
+	// Read is told how many of the files with images have been read. It is for their owner's
+	// terminal, too: times and counts tell of private images.
+	Read func(done, of int)
+	// Drawn is shown synthetic images as they come from the workers, and Spent the ledger as it
+	// is when a run goes on after its private steps, and after each of them. Neither is called by two goroutines at once.
+	Drawn func(some dataset.Dataset)
+	Spent func(ledger.View)
+	// Finish, once it is true, ends the sampling stage with the images that it has. It may be nil.
+	Finish func() bool
+	// Noiseless removes the noise, as the control of an audit. It needs a TestSeed.
+	Noiseless bool
+
+	intercept func(plan.Mechanism, coordinator.Learner) coordinator.Learner // tests replace releases by it
+
+	encodingEvery time.Duration // tests shorten it
+}
+
+// session is a run that this process has taken up: what all stages start from.
+type session struct {
+	*runplan.Plan
+	opts    RunOptions
+	exec    executor
+	folder  *rundir.Folder
+	obs     *stageLog
+	log     *slog.Logger
+	timings *rundir.Timings
+}
+
+// Run carries a config out, or resumes it, and returns the report.
+func Run(ctx context.Context, spec *config.RunSpec, opts RunOptions, obs watch.Observer) (*results.Report, error) {
+	if opts.TestSeed != nil && !spec.Data.Public {
+		return nil, errors.New("--test-seed makes the noise predictable, so it needs data.public: true, " +
+			"which says that the images are no secret")
+	}
+	resolve := runplan.ResolveAt
+	if disk.Exists(opts.Out, "stages", rundir.StageReport) { // nothing is trained, so the method may be superseded
+		resolve = runplan.LoadFinished
+	}
+	resolved, err := resolve(spec, cmp.Or(opts.Base, spec.Base))
+	if err != nil {
+		return nil, err
+	}
+	if opts.Noiseless && opts.TestSeed != nil {
+		removeNoise(resolved.Mechanisms)
+	}
+	exec := newExecutor(spec, opts)
+	folder, err := rundir.Open(opts.Out, runHash(spec, opts.TestSeed), exec.storedConfig().Resolved())
+	if err != nil {
+		return nil, remedyForOtherConfig(err, opts.Out, spec)
+	}
+	defer folder.Close()
+	if folder.Done(rundir.StageReport) {
+		return completed(ctx, resolved, opts, exec, folder)
+	}
+	logFile, err := folder.Log()
+	if err != nil {
+		return nil, err
+	}
+	defer logFile.Close()
+	s, err := newSession(resolved, opts, exec, folder, logFile, obs)
+	if err != nil {
+		return nil, err
+	}
+	s.log.Info("begin", "name", spec.Name, "version", buildinfo.Version, "device", choice.Description())
+	report, err := runStages(ctx, s)
+	s.obs.end()
+	switch {
+	case err == nil:
+		s.log.Info("complete")
+	case ctx.Err() != nil:
+		s.log.Info("stopped as asked")
+	default:
+		err = tidyRefusal(s, err)
+		s.log.Error("failed", "error", err)
+	}
+	return report, err
+}
+
+func newSession(
+	resolved *runplan.Plan, opts RunOptions, exec executor, folder *rundir.Folder, logFile io.Writer, obs watch.Observer,
+) (*session, error) {
+	format := logs.Text
+	if opts.LogJSON {
+		format = logs.JSON
+	}
+	log := format.New(logFile)
+	timings, err := rundir.LoadTimings(folder)
+	shown := &stageLog{
+		Observer: cmp.Or[watch.Observer](obs, watch.Quiet{}),
+		log:      log,
+		every:    cmp.Or(opts.encodingEvery, encodingEvery),
+	}
+	return &session{resolved, opts, exec, folder, shown, log, timings}, err
+}
+
+// runStages carries out the stages that the run folder does not mark as done.
+func runStages(outer context.Context, s *session) (_ *results.Report, err error) {
+	began := time.Now()
+	p, err := prepareStage(outer, s)
+	if err != nil {
+		return nil, err
+	}
+	s.timings.Start(began, s.exec.term())
+
+	ctx, workers := newWorkerPool(outer, p)
+	defer func() { err = inputs.NameOverlap(workers.close(err, outer.Err() != nil), p.allImages()...) }()
+	steps := &privateSteps{prepared: p, workers: workers}
+	defer steps.close()
+
+	model, err := fitStage(ctx, p, steps)
+	if err != nil {
+		return nil, err
+	}
+	p = narrowTo(p, model)
+	samples, err := sampleStage(ctx, p, workers, model)
+	if err != nil {
+		return nil, err
+	}
+	evaluation, err := evaluateStage(ctx, p, workers, steps, samples)
+	if err != nil {
+		return nil, err
+	}
+	return reportStage(ctx, p, workers, samples, evaluation)
+}
+
+// once carries out a stage that is not done yet, on one machine, and marks it.
+func (s *session) once(
+	ctx context.Context, stage string, workers *workerPool, do func(context.Context, *dispatcher) error,
+) error {
+	s.obs.end() // a follower begins no stage while it waits
+	return s.exec.once(ctx, s.folder, stage, func(ctx context.Context, partial *parts.Store) error {
+		if err := do(ctx, &dispatcher{workers, partial, s.folder, s.obs}); err != nil {
+			return err
+		}
+		return s.folder.MarkDone(stage)
+	})
+}
+
+// testMode reports whether the noise is predictable.
+func (s *session) testMode() bool { return s.opts.TestSeed != nil }
+
+// tidyRefusal cleans up after an error that is about the private images.
+func tidyRefusal(s *session, err error) error {
+	var private *owner.Error
+	if !errors.As(err, &private) {
+		return err
+	}
+	_ = os.Remove(s.folder.Share()) // fails, as it should, unless the folder is empty
+	return s.exec.deliverRefusal(s.folder, err, private)
+}
+
+// runHash hashes what a run folder belongs to: the config and the test seed.
+func runHash(spec *config.RunSpec, testSeed *uint64) string {
+	if testSeed == nil {
+		return spec.Hash()
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s test seed %d", spec.Hash(), *testSeed))
+	return hex.EncodeToString(sum[:])
+}
+
+// removeNoise leaves one grid unit: no mechanism has less.
+func removeNoise(mechanisms []plan.Mechanism) {
+	for i := range mechanisms {
+		mechanisms[i].SigmaInt = 1
+	}
+}

@@ -1,0 +1,151 @@
+// Package rundata opens the real images of a run, and checks and fingerprints them. Coordinators,
+// workers and the owner's commands all read them through it, so that they number them alike.
+package rundata
+
+import (
+	"bytes"
+	"fmt"
+	"path/filepath"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/data/tags"
+	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/run/runplan"
+	"github.com/dploda/dploda/internal/system/disk"
+)
+
+// Source says where a run's images are, and how they are read.
+type Source struct {
+	Spec   *config.RunSpec
+	Folder string // replaces the config's folder, unless empty
+	Reader inputs.Reader
+}
+
+// Set is some images, grouped into units of privacy.
+type Set struct {
+	Images dataset.Dataset
+	Units  *dataset.Units
+}
+
+// Data is all that a run's private phases read.
+type Data struct {
+	Train Set
+	// Scored holds the folder's test images in a run with score.test_images, and is nil otherwise.
+	// They are as private as the training images, and only the score reads them.
+	Scored *Set
+}
+
+// Open reads the images of the private phases, and their units.
+func (s Source) Open() (*Data, error) {
+	images, err := s.Reader.Train(s.Spec.Data, s.Folder)
+	if err != nil {
+		return nil, err
+	}
+	units, err := s.Reader.Units(s.Spec.Data, s.Folder, images)
+	if err != nil {
+		return nil, err
+	}
+	scored, err := s.OpenScored()
+	if err != nil {
+		return nil, err
+	}
+	return &Data{Set{images, units}, scored}, nil
+}
+
+// OpenTest reads the folder's test images.
+func (s Source) OpenTest() (dataset.Dataset, error) { return s.Reader.Test(s.Spec.Data, s.Folder) }
+
+// OpenScored reads Data.Scored.
+func (s Source) OpenScored() (*Set, error) {
+	if !s.Spec.ScoresTestImages() {
+		return nil, nil
+	}
+	images, err := s.OpenTest()
+	if err != nil {
+		return nil, fmt.Errorf("score.test_images: %w", err)
+	}
+	units, err := s.Reader.Units(s.Spec.Data, s.Folder, images)
+	if err != nil {
+		return nil, fmt.Errorf("score.test_images: %w", err)
+	}
+	return &Set{images, units}, nil
+}
+
+// Sets returns the training images and, if there are any, the scored ones.
+func (d *Data) Sets() []dataset.Dataset {
+	if d.Scored == nil {
+		return []dataset.Dataset{d.Train.Images}
+	}
+	return []dataset.Dataset{d.Train.Images, d.Scored.Images}
+}
+
+// Fingerprint hashes a set under a key, whatever its order. It returns nil for a nil set.
+func (s *Set) Fingerprint(key []byte) []byte {
+	if s == nil {
+		return nil
+	}
+	sum := dataset.Fingerprint(key, s.Images, s.Units)
+	return sum[:]
+}
+
+// Sequence hashes a set and its order under a key. It returns nil for a nil set.
+func (s *Set) Sequence(key []byte) []byte {
+	if s == nil {
+		return nil
+	}
+	sum := dataset.Sequence(key, s.Images, s.Units)
+	return sum[:]
+}
+
+// Match reports whether a run began with these images and units.
+func (d *Data) Match(id *rundir.Identity) bool {
+	return bytes.Equal(d.Train.Fingerprint(id.DataKey), id.Fingerprint) &&
+		bytes.Equal(d.Scored.Fingerprint(id.DataKey), id.TestFingerprint)
+}
+
+// Answer answers a crew.Challenge. It covers all images whose un-noised sums a worker gets to see.
+func (d *Data) Answer(key [32]byte) [32]byte {
+	digest := d.Train.Sequence(key[:])
+	if d.Scored != nil {
+		digest = d.Scored.Sequence(digest)
+	}
+	return [32]byte(digest)
+}
+
+// CheckShape refuses images of another shape than the run's network takes.
+func CheckShape(p *runplan.Plan, name string, images dataset.Dataset) error {
+	c, h, w := images.Shape()
+	want := p.Base.Traits.Image
+	if want == [3]int{c, h, w} {
+		return nil
+	}
+	found := fmt.Sprintf("the %s are %s of %dx%d (height x width)", name, terminal.Count(c, "channel"), h, w)
+	if p.Generative == nil {
+		return fmt.Errorf("%s, but direct.image is [%d, %d, %d]: say their shape there, or bring them to it with "+
+			"data.transform", found, want[0], want[1], want[2])
+	}
+	return fmt.Errorf("%s, but base %s was made for %d of %dx%d: bring them there with data.transform, or take "+
+		"another base", found, p.Base.Source, want[0], want[1], want[2])
+}
+
+// CachingReader returns a reader that keeps decoded images and their tags in a state folder; "": nowhere.
+func CachingReader(state string) inputs.Reader {
+	kept := KeptIn(state)
+	if state != "" {
+		if site, err := tags.Open(state, 1); err == nil { // 1: no key is made here
+			kept.Key = site.Key()
+		}
+	}
+	return inputs.Reader{Kept: kept}
+}
+
+// KeptIn returns a cache of decoded images in a private folder of this machine; "": none.
+func KeptIn(folder string) dataset.Kept {
+	if folder == "" {
+		return dataset.Kept{}
+	}
+	return dataset.Kept{Folder: filepath.Join(folder, "images"), Room: disk.Room}
+}

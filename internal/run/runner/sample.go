@@ -1,0 +1,204 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/data/images"
+	"github.com/dploda/dploda/internal/fleet"
+	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/phase/parts"
+	"github.com/dploda/dploda/internal/run/runner/tasks"
+	"github.com/dploda/dploda/internal/run/runplan"
+	"github.com/dploda/dploda/internal/system/disk"
+	"github.com/dploda/dploda/pipeline/results"
+)
+
+// samples are a run's synthetic images, and the model that drew them.
+type samples struct {
+	model *model
+	count int
+	// inMemory holds the images if this process has drawn or read them; see read.
+	inMemory dataset.Dataset
+}
+
+// sampleStage draws the synthetic images into share/. It returns nil for a nil model.
+func sampleStage(ctx context.Context, p *prepared, workers *workerPool, m *model) (_ *samples, err error) {
+	if m == nil {
+		return nil, nil
+	}
+	s := &samples{model: m}
+	finishing := p.exec.finishing
+	err = p.once(ctx, rundir.StageSample, workers, func(ctx context.Context, d *dispatcher) error {
+		if err := checkDisk(p.Plan, p.folder, p.exec.profile().imageCopies, d.partial.Bytes()); err != nil && !finishing() {
+			return err
+		}
+		tuned, err := tune(ctx, p, d, m)
+		if err != nil {
+			return err
+		}
+		stopClock := samplingClock(p, workers)
+		order := imageOrder{model: tuned, images: p.Spec.Sample.Images, finishing: finishing}
+		drawn, resumed, err := writeSamples(ctx, p, d, order)
+		if err != nil {
+			return err
+		}
+		if !resumed { // else its time is not that of all images
+			stopClock()
+		}
+		s.inMemory = drawn
+		return storeEarlyEnd(p, drawn.Len(), finishing())
+	})
+	if err != nil {
+		return nil, err
+	}
+	if m.recipe.Sample.Tune { // the stage has rewritten the recipe, here or on the leader
+		if s.model, err = loadModel(p); err != nil {
+			return nil, err
+		}
+	}
+	s.count, err = loadEarlyEnd(p)
+	return s, err
+}
+
+func samplingClock(p *prepared, workers *workerPool) (stop func()) {
+	if p.Spec.Data.Public {
+		return p.timings.Measure(rundir.StageSample)
+	}
+	return workers.measure(p.timings, rundir.StageSample)
+}
+
+// writeSamples draws the run's own images, shows them as they come, and writes them into share/.
+func writeSamples(
+	ctx context.Context, p *prepared, d *dispatcher, o imageOrder,
+) (_ dataset.Dataset, resumed bool, _ error) {
+	m, preview := o.model, p.folder.Path(parts.PreviewFile)
+	o.title = "synthetic images"
+	o.onPart = parts.Preview(m.Generator, preview, p.opts.Drawn, p.obs)
+	drawn, resumed, err := d.draw(ctx, o)
+	if err != nil {
+		return nil, false, err
+	}
+	p.obs.Stage("write the images")
+	set := images.Annotated{Set: drawn, Metadata: m.Metadata(), Regions: m.Regions()}
+	if err := writeImages(p.folder, set, pngEncoders(ctx, d.workers)); err != nil {
+		return nil, false, err
+	}
+	return drawn, resumed, os.RemoveAll(preview)
+}
+
+func writeImages(folder *rundir.Folder, synthetic images.Set, remote images.Remote) error {
+	var g errgroup.Group
+	g.Go(func() error { return images.WriteNPZ(folder.Share(results.ArchiveFile), synthetic) })
+	g.Go(func() error { return images.WriteFolder(folder.Share(rundir.ImagesFolder), synthetic, remote) })
+	g.Go(func() error { return images.WriteRegions(folder.Share(), images.LayoutOf(synthetic)) })
+	return g.Wait()
+}
+
+// pngEncoders lets the workers encode the files, if there are several.
+func pngEncoders(ctx context.Context, pool *workerPool) images.Remote {
+	workers, ok := pool.current().(fleet.Measured)
+	if !ok || len(workers.Workers()) < 2 {
+		return images.Remote{}
+	}
+	return images.Remote{Workers: len(workers.Workers()), Encode: func(pixels []uint8) ([]byte, error) {
+		ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // the files need no worker
+		defer cancel()
+		result, err := workers.Do(ctx, fleet.Piece{Phase: tasks.PhaseSample, Body: slices.Concat(tasks.PNGPiece, pixels)})
+		if result.SamplingOnly {
+			return nil, errors.New("a sampling-only worker may supply pixels, but no files")
+		}
+		return result.Body, err
+	}}
+}
+
+// read returns the images. A process that did not draw them reads them from share/, and draws them
+// again if they are damaged.
+func (s *samples) read(ctx context.Context, p *prepared, d *dispatcher) (dataset.Dataset, error) {
+	if s.inMemory != nil {
+		return s.inMemory, nil
+	}
+	p.obs.Stage("read the synthetic images")
+	shape, path := s.model.Base.Codec().Image, p.folder.Share(results.ArchiveFile)
+	layout := images.Layout{Images: s.count, C: shape.C, H: shape.H, W: shape.W, Classes: s.model.Classes}
+	read, err := s.model.collect(s.count, func(add func([]uint8) error) error {
+		_, err := images.ReadNPZ(path, layout, add)
+		return err
+	})
+	switch {
+	case err != nil:
+		p.obs.Note(fmt.Sprintf("%s cannot be read (%v): its images are drawn again", path, err))
+		if read, _, err = writeSamples(ctx, p, d, imageOrder{model: s.model, images: s.count}); err != nil {
+			return nil, err
+		}
+	case p.opts.Drawn != nil:
+		p.opts.Drawn(read)
+	}
+	s.inMemory = read
+	return read, nil
+}
+
+// checkDisk refuses to draw images that there is no room for: as parts, and as so many copies of their
+// files. stored is what the parts take already.
+func checkDisk(resolved *runplan.Plan, folder *rundir.Folder, copies, stored uint64) error {
+	n := resolved.SyntheticImages()
+	need := uint64(n) * (copies*uint64(resolved.ImageBytes()) + uint64(resolved.Base.Codec().Size()))
+	need -= min(need, stored)
+	free, err := disk.Room(folder.Path())
+	if err != nil || free >= need {
+		return err
+	}
+	return fmt.Errorf("%s may need %d MiB, and %d are free in %s: make room (%w)",
+		terminal.Count(n, "image"), need>>20, free>>20, folder.Path(), syscall.ENOSPC)
+}
+
+// earlyEndFile tells the later stages, on any coordinator, where a sampling was ended. The config stays
+// as it is, since the ledger knows the run by it.
+const earlyEndFile = "share/sampling.json"
+
+type earlyEnd struct {
+	Format int `json:"format"`
+	Images int `json:"images"`
+}
+
+// storeEarlyEnd replaces what an attempt that did not finish the stage may have left.
+func storeEarlyEnd(p *prepared, drawn int, asked bool) error {
+	if drawn == p.Spec.Sample.Images && !asked {
+		return os.RemoveAll(p.folder.Path(earlyEndFile))
+	}
+	return p.folder.WriteJSON(earlyEndFile, earlyEnd{1, drawn})
+}
+
+// loadEarlyEnd returns how many images the sampling stage drew.
+func loadEarlyEnd(p *prepared) (int, error) {
+	var end earlyEnd
+	switch err := p.folder.ReadJSON(earlyEndFile, &end); {
+	case errors.Is(err, fs.ErrNotExist):
+		return p.Spec.Sample.Images, nil
+	case err != nil:
+		return 0, err
+	case end.Images < 1 || end.Images > p.Spec.Sample.Images:
+		return 0, fmt.Errorf("%s is damaged: it must have the number of images in %s",
+			p.folder.Path(earlyEndFile), results.ArchiveFile)
+	}
+	return end.Images, nil
+}
+
+// planOf returns the run's plan with as many images as were drawn. s may be nil.
+func planOf(p *prepared, s *samples) *runplan.Plan {
+	drawn := *p.Plan
+	if s != nil {
+		drawn.EndedAt = s.count
+	}
+	return &drawn
+}

@@ -1,0 +1,81 @@
+package runner
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/data/regions"
+	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/run/runplan"
+)
+
+// This file makes the best of phases that ended short: their charges were used up, or the run was closed.
+
+// finishShort lets the learner of a phase that ended short finish from what was released, and reports
+// whether the model is to include the result. It stops a run whose later phases would spend on a useless one.
+func finishShort(r *runplan.Plan, run ledger.RunView, name string, l phase.Learner) (include bool, _ error) {
+	i := slices.IndexFunc(run.Phases, func(p ledger.PhaseView) bool { return p.Mechanism.Phase == name })
+	own, later := run.Phases[i], run.Phases[i+1:]
+	if !own.Short() {
+		return true, nil
+	}
+	spends := !run.Closed && slices.ContainsFunc(later, maySpend)
+	if !spends && (run.Closed || own.Mechanism.Joint()) && !slices.ContainsFunc(run.Phases, released) {
+		return false, fmt.Errorf("run %s was ended before its first step was released, so there is no model: begin a new run",
+			run.Admit.Run)
+	}
+	// An untrained adapter still draws from what earlier phases released.
+	usable := i != r.TrainerIndex || slices.ContainsFunc(run.Phases[:i+1], released)
+	if f, ok := l.(phase.Finisher); ok {
+		usable = f.Finish()
+	}
+	switch {
+	case usable, slices.ContainsFunc(later, released): // they have built on it
+		return true, nil
+	case !spends:
+		return !phaseOf(r, name).Dispensable, nil
+	}
+	end := fmt.Sprintf("'dploda ledger close %s'", run.Admit.Run)
+	if own.Mechanism.Joint() {
+		end = "'dploda sites withdraw CONFIG', which also tells the sites that still wait"
+	}
+	return false, fmt.Errorf("phase %s ended short, after %d of %d steps, because crashes or a restore used up its "+
+		"charges. That is too little for a useful result, so the run stops before it spends more: return the rest of "+
+		"its budget with %s. Then begin a new run, or start this one again for the model of what it has released",
+		name, own.Commits, own.Mechanism.Steps, end)
+}
+
+func released(p ledger.PhaseView) bool { return p.Commits > 0 }
+
+func maySpend(p ledger.PhaseView) bool { return p.Charges < p.Mechanism.Charges() }
+
+// phaseOf describes the phase that a mechanism belongs to.
+func phaseOf(r *runplan.Plan, mechanism string) phase.Info {
+	for p, m := range r.Releases() {
+		if m.Phase == mechanism {
+			return p.About()
+		}
+	}
+	return phase.Info{}
+}
+
+// narrowTo returns the run as the stages after the fit are to see it: without the phases that its model
+// leaves out. Such a run can spend no more, so it has no score either. m may be nil.
+func narrowTo(p *prepared, m *model) *prepared {
+	omitted := func(own phase.Phase) bool { return own.About().File != "" && m.files[own.About().File] == nil }
+	if m == nil || !slices.ContainsFunc(p.Phases, omitted) {
+		return p
+	}
+	resolved := *p.Plan
+	resolved.Phases = slices.DeleteFunc(slices.Clone(p.Phases), func(own phase.Phase) bool {
+		return omitted(own) || own.About().HeldOut()
+	})
+	if m.Regions() == nil {
+		resolved.Regions = regions.Schema{}
+	}
+	narrowed, s := *p, *p.session
+	s.Plan = &resolved
+	narrowed.session = &s
+	return &narrowed
+}

@@ -1,0 +1,157 @@
+package tasks
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"slices"
+
+	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/data/images"
+	"github.com/dploda/dploda/internal/format/floatbits"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/phase/parts"
+	"github.com/dploda/dploda/internal/phase/sampler"
+	"github.com/dploda/dploda/internal/run/runplan"
+	"github.com/dploda/dploda/model/diffusion"
+	"github.com/dploda/dploda/pipeline/results"
+)
+
+// sampleTask draws images.
+type sampleTask struct {
+	noSteps
+	factory interface {
+		decodeSampling(*samplingFrom) (*sampler.Generator, error)
+	}
+	compiled *sampler.Compiled
+}
+
+// samplingFrom is what a sampling's parameters say: which model it draws from.
+type samplingFrom struct {
+	Key     []byte            `json:"key"`               // draws.Key
+	Public  bool              `json:"public"`            // the base under its own classes
+	Weights []byte            `json:"weights,omitempty"` // of the adapter, as little-endian bits
+	Recipe  results.Recipe    `json:"recipe"`
+	Files   map[string][]byte `json:"files"`
+	Options *SamplingOptions  `json:"options,omitempty"` // nil: the run's own images
+	Trial   bool              `json:"trial,omitempty"`
+}
+
+// SamplingOptions are those of a cluster's sampling job, as in sampler.Generator.
+type SamplingOptions struct {
+	Settings   config.Sample  `json:"settings"`
+	Turn       []int          `json:"turn"`
+	Where      attributes.Row `json:"where,omitempty"`
+	WhereKinds map[int]bool   `json:"where_kinds,omitempty"`
+}
+
+// EncodeSampling returns the parameters from which workers make the same generator. files are those of its links,
+// by their names in share/. options is nil for a run's own images.
+func EncodeSampling(
+	g *sampler.Generator, recipe results.Recipe, files map[string][]byte, options *SamplingOptions,
+) ([]byte, error) {
+	from := samplingFrom{
+		Key: g.Key[:], Public: g.Adapter == nil, Recipe: recipe, Files: files, Options: options, Trial: g.Trial,
+	}
+	if g.Adapter != nil {
+		from.Weights = floatbits.Append(nil, g.Adapter.Flat())
+	}
+	return json.Marshal(from)
+}
+
+// decodeSampling is the inverse of EncodeSampling.
+func (f *Factory) decodeSampling(from *samplingFrom) (g *sampler.Generator, err error) {
+	if len(from.Key) != len(draws.Key{}) || f.Generative == nil {
+		return nil, errors.New("the sampling's parameters are not this run's")
+	}
+	g = f.BaseGenerator(f.Device, f.Classes, draws.Key(from.Key), f.Threads)
+	if from.Public {
+		return f.WithPublicClasses(g), nil
+	}
+	if g.Adapter, err = f.Generative.Start(); err != nil {
+		return nil, err
+	}
+	weights := g.Adapter.Flat()
+	return g, errors.Join(floatbits.Read(weights, from.Weights), g.Adapter.SetFlat(weights), from.attach(g))
+}
+
+// attach gives a worker's generator its links.
+func (s *samplingFrom) attach(g *sampler.Generator) error {
+	FollowTrial(g, &s.Recipe)
+	err := g.Attach(runplan.Formats(), &s.Recipe, s.Files)
+	if s.Trial {
+		g.BeginTrial()
+	}
+	return err
+}
+
+// SetParameters implements worker.Task.
+func (t *sampleTask) SetParameters(state []byte) error {
+	t.Drop()
+	var from samplingFrom
+	if err := json.Unmarshal(state, &from); err != nil {
+		return fmt.Errorf("the sampling's parameters are damaged: %w", err)
+	}
+	g, err := t.factory.decodeSampling(&from)
+	if err != nil {
+		return err
+	}
+	t.compiled, err = g.Compile()
+	return err
+}
+
+// Drop implements worker.Dropper.
+func (t *sampleTask) Drop() {
+	if t.compiled != nil {
+		t.compiled.Close()
+		t.compiled = nil
+		debug.FreeOSMemory()
+	}
+}
+
+// Span encodes the images [from, to) as a part of a piece.
+func Span(from, to int) []byte {
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, uint64(from)), uint64(to))
+}
+
+// PNGPiece begins a piece for images.EncodeBatch.
+var PNGPiece = Span(0, 0)
+
+// Do implements worker.Doer: the pixels of the images of one or more spans and then their soft
+// labels, or nothing where the network's predictions are no numbers.
+func (t *sampleTask) Do(ctx context.Context, body []byte) ([]byte, error) {
+	if pixels, ok := bytes.CutPrefix(body, PNGPiece); ok && len(pixels) > 0 {
+		shape := t.compiled.Base.Codec().Image
+		return images.EncodeBatch(shape.C, shape.H, shape.W, pixels)
+	}
+	if len(body) == 0 || len(body)%16 != 0 {
+		return nil, fmt.Errorf("a part of a sampling is described in %d bytes", len(body))
+	}
+	var indices []int
+	most := wire.MaxPiece / (t.compiled.Base.Codec().Size() + 4*t.compiled.LabelSize())
+	for s := range slices.Chunk(body, 16) {
+		from, to := binary.LittleEndian.Uint64(s), binary.LittleEndian.Uint64(s[8:])
+		if from >= to || to-from > uint64(most-len(indices)) {
+			return nil, fmt.Errorf("a part of a sampling from image %d to %d", from, to)
+		}
+		indices = slices.AppendSeq(indices, sampler.Range(int(from), int(to)))
+	}
+	pixels, labels, err := parts.Draw(ctx, t.compiled, indices)
+	if errors.Is(err, diffusion.ErrNotNumbers) {
+		return nil, nil // another worker would fare no better
+	}
+	return floatbits.Append(pixels, labels), err
+}
+
+// FollowTrial gives a generator with the config's settings the guidance of a trial.
+func FollowTrial(g *sampler.Generator, recipe *results.Recipe) {
+	if g.Settings.Tune {
+		g.Settings = recipe.Sample
+	}
+}

@@ -1,0 +1,166 @@
+package runner
+
+import (
+	"context"
+	"crypto/sha256"
+
+	"github.com/dploda/dploda/internal/fleet"
+	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/phase/parts"
+	"github.com/dploda/dploda/internal/run/crew"
+	"github.com/dploda/dploda/internal/run/runner/tasks"
+	"github.com/dploda/dploda/internal/run/runplan"
+	"github.com/dploda/dploda/internal/system/watch"
+)
+
+// workerPool holds the workers of all stages. It hires them when the first stage needs them: a run that
+// has only its report left may need none.
+type workerPool struct {
+	hire    func(context.Context) (*crew.Crew, error)
+	home    []string // the device types that the work belongs on
+	threads int      // of a worker
+	lanes   int      // of a device type that this program does not know
+	cancel  func()   // ends the context of newWorkerPool
+
+	hired    *crew.Crew // see start
+	replaced bool       // other workers have taken over pieces
+}
+
+// newWorkerPool returns a run's pool, and a context that ends if too many of its workers fail for good.
+func newWorkerPool(parent context.Context, p *prepared) (context.Context, *workerPool) {
+	ctx, broken := context.WithCancelCause(parent)
+	w := &workerPool{
+		hire:    func(ctx context.Context) (*crew.Crew, error) { return p.exec.hire(ctx, p, broken) },
+		home:    homeKinds(p.Spec, p.identity),
+		threads: p.exec.profile().workerThreads,
+		lanes:   p.dev.Lanes(),
+		cancel:  func() { broken(nil) },
+	}
+	return ctx, w
+}
+
+// close lets the workers go. It returns err or, if their failure has caused that, what they failed of.
+// stopped says that a person ended the run.
+func (w *workerPool) close(err error, stopped bool) error {
+	defer w.cancel()
+	if w.hired == nil {
+		return err
+	}
+	defer w.hired.Close()
+	if err == nil {
+		return nil
+	}
+	return w.hired.Explain(err, stopped)
+}
+
+// start returns the workers, and hires them the first time.
+func (w *workerPool) start(ctx context.Context) (_ *crew.Crew, err error) {
+	if w.hired == nil {
+		w.hired, err = w.hire(ctx)
+	}
+	return w.hired, err
+}
+
+// current returns the fleet that this process leads now, or nil. It hires nobody.
+func (w *workerPool) current() fleet.Fleet {
+	if w.hired == nil {
+		return nil
+	}
+	workers, err := w.hired.Provide(crew.ThisTerm)
+	if err != nil { // this coordinator does not lead
+		return nil
+	}
+	return workers
+}
+
+// ready counts the workers that are ready now.
+func (w *workerPool) ready() int {
+	if workers := w.current(); workers != nil {
+		return len(workers.Workers())
+	}
+	return 0
+}
+
+// lost counts the workers that the current fleet has lost.
+func (w *workerPool) lost() int {
+	if counted, ok := w.current().(interface{ Losses() int }); ok {
+		return counted.Losses()
+	}
+	return 0
+}
+
+// measure starts a stage's clock, and returns what stops it. Workers read all private images before
+// they are ready, in a time that tells how many there are. So the time is dropped if workers had yet to
+// start, or took over meanwhile.
+func (w *workerPool) measure(timings *rundir.Timings, stage string) (stop func()) {
+	if w.ready() == 0 {
+		return func() {}
+	}
+	measured := timings.Measure(stage)
+	return func() {
+		if !w.replaced {
+			measured()
+		}
+	}
+}
+
+// newJob describes a run to its workers, with its config as they are to read it.
+func newJob(p *prepared, spec *config.RunSpec) (crew.Job, error) {
+	folder, err := inputs.Folder(p.Spec.Data, p.opts.Data)
+	key := p.identity.DataKey
+	return crew.Job{
+		Config:          string(spec.Resolved()),
+		Data:            folder,
+		BaseHash:        runplan.BaseDigest(p.Base) + p.EncoderHash(),
+		Threads:         spec.Workers.Threads,
+		Public:          spec.Data.Public,
+		Domain:          spec.Privacy.Domain,
+		DataKey:         key,
+		Fingerprint:     p.data.Train.Sequence(key), // with the order: the shares of a step are numbers of units
+		TestFingerprint: p.data.Scored.Sequence(key),
+		Mechanisms:      p.Mechanisms,
+		Contributions:   tasks.ContributionVersion(p.Mechanisms, p.identity.UnitCoins),
+		Trained:         p.Base.Autoencoder != nil && p.folder.Done(rundir.StageFinetune),
+	}, err
+}
+
+// dispatcher deals the pieces of one stage to the workers, and keeps their partial results.
+type dispatcher struct {
+	workers *workerPool
+	partial *parts.Store
+	folder  *rundir.Folder
+	obs     watch.Observer
+}
+
+// withFleet gives a phase's parameters to the workers, and calls work. If other workers take over
+// meanwhile, it calls work again with those.
+func (d *dispatcher) withFleet(
+	ctx context.Context, phase string, parameters []byte, work func(fleet.Measured) error,
+) error {
+	started, err := d.workers.start(ctx)
+	if err != nil {
+		return err
+	}
+	hash := sha256.New()
+	hash.Write([]byte(phase + "\n"))
+	hash.Write(parameters)
+	release := fleet.Release{
+		Phase: phase, Parameters: parameters, StateHash: [sha256.Size]byte(hash.Sum(nil)),
+		Shared: d.partial.Stage == rundir.StageSample,
+	}
+	for {
+		workers, err := started.Provide(crew.ThisTerm)
+		if err != nil {
+			return err
+		}
+		if err = workers.Release(ctx, release); err == nil {
+			err = work(workers.(fleet.Measured)) // as every fleet of a crew is
+		}
+		if c, ok := workers.(fleet.Changing); err == nil || ctx.Err() != nil || !ok || !c.Replaced() {
+			return err
+		}
+		d.workers.replaced = true
+	}
+}

@@ -1,0 +1,38 @@
+package draft
+
+import (
+	"math"
+
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/phase"
+)
+
+// methodLoDA is DP-LoDA as Liu et al. published it, under its name in `dploda compare`.
+const methodLoDA = "loda"
+
+// maxLoDASteps are the most that have paid. Further time goes to the batch and to copies.
+const maxLoDASteps = 320
+
+// lodaAlone changes the default settings to adapters alone, which draw from pure noise. The values are those
+// of the measured runs (docs/results/paper.md).
+func lodaAlone(s *config.RunSpec, grouped bool) {
+	const (
+		batch, steps, rate = 512, 200, 0.02
+		// In units times ε: less lowers the learning rate, and more allows twice the rank.
+		signalForRate, signalForRank = 60_000, 500_000
+	)
+	a, f, signal := &s.Adapter, &s.Finetune, float64(s.Nominal())*s.Privacy.Epsilon
+	s.Mixture, s.Guide, s.Regions = nil, nil, nil
+	f.LabelDrop = 0 // sampling uses no guidance
+	if a.ClassMultiplier = 16; signal >= signalForRank {
+		a.Rank, a.Alpha = 8, 8
+	}
+	f.Batch, f.Steps, f.EMA = max(1, min(batch, s.Nominal()/3)), steps, emaOver(steps)
+	if grouped {
+		f.Copies = min(batch/f.Batch, maxCopies)
+	}
+	f.TimeRange, f.TimePower = []float64{0, 0.97}, 0.6 // the class is decided at high noise
+	setLearningRate(f, phase.TwoDigitsUp(rate*math.Sqrt(min(signal/signalForRate, 1))))
+	s.Sample = config.Sample{Images: 10_000, Sampler: "ddpm", Steps: 12}
+	s.Evaluate.Epochs = 12
+}

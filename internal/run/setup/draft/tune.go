@@ -1,0 +1,88 @@
+package draft
+
+import (
+	"path/filepath"
+
+	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/run/runplan"
+	"github.com/dploda/dploda/internal/system/disk"
+	"github.com/dploda/dploda/model/pretrained"
+)
+
+// Tune returns the run of a config, with tuned values for the keys that it leaves out if it asks for these.
+// They follow from public values alone: the base, the encoder, the shape, the labels, the nominal size and
+// (ε, δ). source is where the base lies.
+func Tune(spec *config.RunSpec, source string) (*config.RunSpec, error) {
+	if !spec.NeedsTuning() {
+		return spec, nil
+	}
+	base, err := runplan.LoadBase(spec, source)
+	if err != nil {
+		return nil, err
+	}
+	tuned := spec.Clone()
+	tuned.Defaults = ""
+	if err := setTuned(runOf(tuned, base), spec.Data.Grouped()); err != nil {
+		return nil, err
+	}
+	// An impossible config must not reach the plan, and only this error has its place in the file.
+	if _, err := spec.WithTuned(tuned); err != nil {
+		return nil, err
+	}
+	if err := fitToNoise(tuned, func() (*runplan.Plan, error) { return runplan.New(tuned, base) }); err != nil {
+		return nil, err
+	}
+	return spec.WithTuned(tuned)
+}
+
+// TuneForFolder tunes the config of a run in a folder. A run that has begun there keeps the values that it stored,
+// whatever the rules would give today.
+func TuneForFolder(spec *config.RunSpec, source, folder string) (*config.RunSpec, error) {
+	if spec.NeedsTuning() && disk.Exists(folder, "stages", rundir.MarkAdmitted) {
+		begun, err := config.ReadRun(filepath.Join(folder, "config.yaml"))
+		if err != nil {
+			return nil, err
+		}
+		if same, err := spec.WithTuned(begun); err == nil && same.Hash() == begun.Hash() {
+			return same, nil
+		}
+	}
+	return Tune(spec, source)
+}
+
+// runOf describes the run of a whole config to the rules.
+func runOf(spec *config.RunSpec, base *pretrained.Base) *phase.Run {
+	data := spec.JointData()
+	return &phase.Run{
+		Spec: spec, Base: base, Classes: inputs.ClassNames(data),
+		Attributes: data.Attributes.Schema(), Regions: data.Annotations.Schema(),
+	}
+}
+
+// setTuned sets all tuned keys of r.Spec but those of fitToNoise. Of its earlier settings, only two count:
+// whether it has a mixture or a guide, and its encoder.
+func setTuned(r *phase.Run, grouped bool) error {
+	s := r.Spec
+	adaptersAlone := s.Mixture == nil && s.Guide == nil
+	encoder := s.Encoder()
+	s.ResetTraining()
+	s.Guide = nil
+	s.Regions = nil
+	if err := recommend(r, grouped); err != nil {
+		return err
+	}
+	if adaptersAlone {
+		lodaAlone(s, grouped)
+	}
+	s.Sample.Images = boundImages(r, s.Sample.Images)
+	if len(r.Classes) == 1 { // there is nothing to classify
+		s.Evaluate.Classifiers = []string{}
+	}
+	if encoder != "" && s.Guide != nil {
+		return withEncoder(r, encoder)
+	}
+	return nil
+}

@@ -1,0 +1,116 @@
+package forecast
+
+import (
+	"fmt"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/run/runplan"
+)
+
+// Latents is what a base's autoencoder takes. It costs no ε.
+type Latents struct {
+	Autoencoder string `json:"autoencoder_sha256"`
+	Shape       [3]int `json:"shape"` // of a latent: channels, height, width
+	// MemoryBytes are the latents of the nominal number of images, which each process that has
+	// workers holds; ImageBytes are these images, of which most may lie on the disk.
+	MemoryBytes int64 `json:"memory_bytes"`
+	ImageBytes  int64 `json:"image_bytes"`
+	// EncoderBytes and DecoderBytes are what a worker needs while it computes either.
+	EncoderBytes int64 `json:"encoder_bytes"`
+	DecoderBytes int64 `json:"decoder_bytes"`
+}
+
+// LatentsOf is nil where the network sees pixels.
+func LatentsOf(r *runplan.Plan) (*Latents, error) {
+	a, codec := r.Base.Autoencoder, r.Base.Codec()
+	if a == nil {
+		return nil, nil
+	}
+	encoder, err := a.Encoder(choice.Current(), runplan.Threads(r.Spec.Workers), codec.Image)
+	if err != nil {
+		return nil, err
+	}
+	decoder, err := a.Decoder(choice.Current(), runplan.Threads(r.Spec.Workers), codec.Image)
+	if err != nil {
+		return nil, err
+	}
+	n, z := int64(r.Spec.Data.NominalSize), codec.Latent
+	return &Latents{
+		Autoencoder: a.Hash, Shape: [3]int{z.C, z.H, z.W}, MemoryBytes: 4 * n * int64(z.Len()), ImageBytes: n * int64(codec.Size()),
+		EncoderBytes: encoder.Memory(), DecoderBytes: decoder.Memory(),
+	}, nil
+}
+
+// Text is the forecast for people; unit is the run's.
+func (l *Latents) Text(unit string) string {
+	each := ""
+	if unit == ledger.UnitGroup.String() {
+		each = ", for one image a unit"
+	}
+	return fmt.Sprintf("latents: %dx%dx%d by a public autoencoder (sha256 %.12s…), at no ε; %s of them beside %s of images%s; a worker takes %s to encode and %s to decode",
+		l.Shape[0], l.Shape[1], l.Shape[2], l.Autoencoder, terminal.Bytes(l.MemoryBytes), terminal.Bytes(l.ImageBytes), each, terminal.Bytes(l.EncoderBytes), terminal.Bytes(l.DecoderBytes))
+}
+
+// GarbagePercent is how far the program lets its heap grow beyond what is live, which is half of Go's default.
+// The heap is mostly numbers, which a collection need not read.
+const GarbagePercent = 50
+
+// withGarbage returns the peak of a heap that has so many live bytes. Every step leaves garbage, so a run reaches it.
+func withGarbage(live int64) int64 { return live + live*GarbagePercent/100 }
+
+// Memory returns the peak of the run's processes together, in bytes, with the nominal number of images
+// in each. l may be nil.
+func Memory(r *runplan.Plan, l *Latents) (int64, error) {
+	worker, err := workerMemory(r)
+	w, d := r.Spec.Workers, r.Spec.Data
+	processes, readers := int64(1), int64(1)
+	var live int64
+	if w.Processes {
+		processes = int64(w.Count)
+		readers = processes + 1
+		live = coordinatorMemory(r)
+	}
+	if l != nil {
+		worker = max(worker, l.EncoderBytes, l.DecoderBytes)
+		live += processes * l.MemoryBytes
+	}
+	live += int64(w.Count) * worker
+	// The footprint is measured, and has its garbage.
+	return withGarbage(live) + readers*dataset.Footprint(d.Kind, d.NominalSize, r.Base.Codec().Image.Len()), err
+}
+
+// coordinatorMemory returns the bytes of the networks that a coordinator holds in a process of its own.
+func coordinatorMemory(r *runplan.Plan) int64 {
+	bytes := r.HostBytes(0)
+	if e := r.Encoder; e != nil {
+		const weightsPerLayer = 12 // times the squared width
+		bytes += 4 * weightsPerLayer * int64(e.Layers*e.Width*e.Width)
+	}
+	return bytes
+}
+
+// workerMemory compiles the training step and returns what a worker takes, in bytes.
+func workerMemory(r *runplan.Plan) (int64, error) {
+	if r.Network == nil {
+		return r.HostBytes(runplan.Threads(r.Spec.Workers)) + r.Trainer.Forecast().CacheBytes, nil
+	}
+	list, err := r.Network.List()
+	if err != nil {
+		return 0, err
+	}
+	exe, err := choice.Current().Compile(list)
+	if err != nil {
+		return 0, err
+	}
+	defer device.Close(exe)
+	var cache int64 // one phase's at a time
+	for _, p := range r.Phases {
+		cache = max(cache, p.Forecast().CacheBytes)
+	}
+	m, threads := exe.Memory(), runplan.Streams(r.Spec.Workers)
+	return m.Weights + int64(threads)*(m.ArenaPerStream+m.GradientPerStream) + r.HostBytes(threads) + cache, nil
+}

@@ -1,0 +1,172 @@
+package forecast
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/run/runplan"
+)
+
+// Verdicts on the noise at an ε, as JSON has them. They say nothing of how the images will look.
+const (
+	Good       = "good"
+	Weak       = "weak"
+	Noisy      = "noise exceeds signal"
+	Impossible = "impossible"
+)
+
+// Label is a verdict in words for people.
+func Label(verdict string) string {
+	return map[string]string{Good: "little noise", Weak: "much noise", Noisy: "WARNING"}[verdict]
+}
+
+const (
+	// Without a mixture, the noise-to-signal ratio of a step up to which there is little noise, and above which plan warns.
+	// Source: runs with known accuracy.
+	goodStepNoise, MaxStepNoise = 0.5, 1.0
+	// The same over the whole run. Source: runs with known accuracy.
+	goodRunNoise, MaxRunNoise = 0.03, 0.1
+)
+
+// Judge is the verdict on a calibrated plan whose DP-SGD has noise n, with a sentence of advice.
+func Judge(r *runplan.Plan, n Noise) (verdict, advice string) {
+	if signal := classSignal(r); signal > 0 {
+		return judgeClasses(r, signal)
+	}
+	return judgeNoise(r, n)
+}
+
+// judgeNoise compares the noise with the signal, and says in a sentence what to do:
+// first what no setting can mend, then what the batch can.
+func judgeNoise(r *runplan.Plan, n Noise) (verdict, advice string) {
+	epsilon, batch, nominal := r.Spec.Privacy.Epsilon, r.Spec.Finetune.Batch, r.Spec.Nominal()
+	needed := func() int { return roundUp(float64(nominal) * n.Least / goodRunNoise) }
+	surer := "take a larger finetune.batch and fewer finetune.steps"
+	if 2*batch > nominal { // the batch is as large as it can be
+		surer = "take fewer finetune.steps"
+	}
+	nearer := fmt.Sprintf("a larger finetune.batch or more finetune.steps come nearer to the best, %.2g", n.Least)
+	switch {
+	case n.Least > MaxRunNoise:
+		return Noisy, fmt.Sprintf("%s are too few for ε %g, whatever batch and steps are: the noise exceeds what they can teach; it takes about %s, or a larger ε",
+			r.Units(nominal), epsilon, terminal.Grouped(needed()))
+	case n.Step > MaxStepNoise:
+		return Noisy, fmt.Sprintf("the noise of a step exceeds the largest signal that a batch of %d can have; %s", batch, surer)
+	case n.Run > MaxRunNoise:
+		return Noisy, "the noise over the run exceeds what the images can teach; " + nearer
+	case n.Least > goodRunNoise && r.Generative == nil:
+		return Weak, fmt.Sprintf("the noise will cost accuracy: for it to be small ε %g takes about %s, whatever batch and steps are", epsilon, r.Units(needed()))
+	case n.Least > goodRunNoise:
+		return Weak, fmt.Sprintf("expect coarse images: for the noise to be small ε %g takes about %s, whatever batch and steps are", epsilon, r.Units(needed()))
+	case n.Step > goodStepNoise:
+		return Weak, "the noise of a step is more than half of the largest signal; " + surer
+	case n.Run > goodRunNoise:
+		return Weak, "the same ε can teach more: " + nearer
+	}
+	return Good, "the noise is small beside the signal" + unknowable
+}
+
+// unknowable ends a verdict that could be taken for a promise.
+const unknowable = ". This judges the noise alone: small details, such as lesions or lettering, may be lost at any ε"
+
+// The effective size of a class below which plan warns, and from which there is little noise.
+// Source: the accuracy against units of tools/suite.py.
+const minSignal, goodSignal = 50, 200
+
+// judgeClasses applies where a phase before DP-SGD gives the images their classes. DP-SGD then only refines
+// them, and gains even under much noise.
+func judgeClasses(r *runplan.Plan, signal float64) (verdict, advice string) {
+	epsilon, nominal := r.Spec.Privacy.Epsilon, r.Spec.Nominal()
+	needed := func(least float64) string { return r.Units(roundUp(float64(nominal) * least / signal)) }
+	switch signalVerdict(signal) {
+	case Noisy:
+		return Noisy, fmt.Sprintf("%s are too few for ε %g: the noise will hide most of what tells their classes apart; it takes about %s, fewer classes, or a larger ε",
+			r.Units(nominal), epsilon, needed(minSignal))
+	case Weak:
+		return Weak, fmt.Sprintf("expect coarse images that teach a classifier less: for the noise to be small ε %g takes about %s", epsilon, needed(goodSignal))
+	}
+	return Good, "the noise is small in a class of average size, and larger in a smaller one" + unknowable
+}
+
+// JudgeClass is the verdict on a class of so many units. It is empty where no phase forecasts by class, and in a joint run.
+func JudgeClass(r *runplan.Plan, units float64) (verdict, advice string) {
+	perUnit := classSignal(r) * float64(len(r.Classes)) / float64(r.Spec.Data.NominalSize)
+	if perUnit == 0 || r.Spec.Sites != nil { // a site knows only its own part of a class
+		return "", ""
+	}
+	switch signalVerdict(perUnit * units) {
+	case Noisy:
+		return Noisy, fmt.Sprintf("the noise will hide most of what sets it apart; a class needs about %s, so join it with another, or take a larger ε", r.Units(roundUp(minSignal/perUnit)))
+	case Weak:
+		return Weak, fmt.Sprintf("expect coarse images of it; for the noise to be small a class needs about %s", r.Units(roundUp(goodSignal/perUnit)))
+	}
+	return Good, "the noise is small in every class"
+}
+
+func signalVerdict(signal float64) string {
+	switch {
+	case signal < minSignal:
+		return Noisy
+	case signal < goodSignal:
+		return Weak
+	}
+	return Good
+}
+
+// roundUp keeps two digits.
+func roundUp(x float64) int {
+	unit := math.Pow(10, math.Floor(math.Log10(x))-1)
+	return int(math.Ceil(x/unit) * unit)
+}
+
+// MinPerClass is how many images a class should have at least.
+const MinPerClass = 100
+
+// ConsiderDirect is for whoever is about to make images.
+const ConsiderDirect = "If a classifier is all you need, you can train it directly, in a fraction of the time (docs/evaluation.md#the-direct-classifier). Start with direct.kind: guide. On blood cells at ε 10 it had 97.3 %, and the direct CNN 87.3 %."
+
+// classSignal is that of the phase which decides what the images show; 0 where DP-SGD does.
+func classSignal(r *runplan.Plan) (signal float64) {
+	for _, p := range r.Phases {
+		signal = max(signal, p.Forecast().ClassSignal)
+	}
+	return signal
+}
+
+// exceedsSignal reports whether the noise of a plan exceeds what the declared units can teach.
+func exceedsSignal(r *runplan.Plan) bool {
+	if signal := classSignal(r); signal > 0 {
+		return signal < minSignal
+	}
+	n := NoiseOf(r.Training(), r.Spec.Finetune.Beta1)
+	return n.Step > MaxStepNoise || n.Run > MaxRunNoise
+}
+
+// RefusedForNoise reports whether a new run of a plan stops because its noise exceeds its signal.
+func RefusedForNoise(r *runplan.Plan) bool {
+	data := r.Spec.Data
+	return !data.Public && !data.Drawn() && !slices.Contains(data.SkipChecks, config.CheckNoise) && exceedsSignal(r)
+}
+
+// Cautions are sentences for whoever is about to spend the budget.
+func Cautions(r *runplan.Plan) (list []string) {
+	if exceedsSignal(r) {
+		list = append(list, fmt.Sprintf(Hopeless, r.Spec.Privacy.Epsilon))
+	}
+	list = append(list, r.Notes()...)
+	odd := func(name string) bool { return strings.Trim(name, "“”„‘’,;") != name }
+	if i := slices.IndexFunc(r.Spec.Data.ClassNames, odd); i >= 0 {
+		list = append(list, fmt.Sprintf(oddName, r.Spec.Data.ClassNames[i]))
+	}
+	return append(list, r.Base.Notes...)
+}
+
+const oddName = "WARNING: %s is the name of a class with all its signs, and is published so: around a name in data.class_names stand plain quotation marks or none, and behind one in a list of lines no comma"
+
+// Hopeless is the warning of a config whose noise exceeds its signal, for its ε.
+const Hopeless = "WARNING: at ε %g the noise of this config exceeds what the images can teach: " +
+	"'dploda plan' says what would help. A new run on private images stops unless data.skip_checks has noise"

@@ -1,0 +1,81 @@
+package preflight
+
+import (
+	"fmt"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/data/problem"
+	"github.com/dploda/dploda/internal/data/survey"
+	"github.com/dploda/dploda/internal/format/terminal"
+)
+
+// people finds signs that one person lies in several units, and is protected less than ε says.
+func (d Data) people() problem.List {
+	if opened, ok := d.Images.(*dataset.Opened); ok {
+		return opened.People(d.Units)
+	}
+	return nil
+}
+
+// strangers finds a unit that seems to join unrelated people, whose images then count as one.
+func (d Data) strangers() *problem.Problem { return d.Units.Merged() }
+
+// manyUnitsOfAnImage is the number of units with one image from which a run is refused.
+const manyUnitsOfAnImage = 4
+
+// manyCopies reports whether the copies among some images refuse a run: at least 10, and 1 in 500. A few stray pairs
+// are in most collections, and get a remark.
+func manyCopies(copies, images int) bool { return copies >= 10 && 500*copies >= images }
+
+// equalCopies finds images that lie in several units: one in k units is protected by k·ε only.
+func (d Data) equalCopies() *problem.Problem {
+	c := d.copies
+	if !manyCopies(c.Equal.Count, d.Images.Len()) && c.MostUnits < manyUnitsOfAnImage {
+		return nil
+	}
+	return &problem.Problem{
+		Cause: "images are there more than once, pixel for pixel, and ε holds for each copy on its own",
+		Evidence: fmt.Sprintf("%s equal to an earlier one, such as %s; one lies in %d units",
+			terminal.Count(c.Equal.Count, "image"), c.Equal.First, c.MostUnits),
+		Remedy:   "remove the copies, or make them one unit with data.units",
+		Settings: problem.Keys("data.units"),
+	}
+}
+
+// augmentedCopies finds files that are named as flipped or rotated copies of another unit's.
+func (d Data) augmentedCopies() *problem.Problem {
+	c := d.copies.Augmented
+	if c.Count == 0 {
+		return nil
+	}
+	p := survey.AugmentedCopies(c.Count, c.First)
+	p.Minor = !manyCopies(c.Count, d.Images.Len())
+	return &p
+}
+
+// testCopies finds many images that parallel composition would charge once and use twice.
+func (d Data) testCopies() *problem.Problem {
+	if !manyCopies(d.ParallelCopies, d.Images.Len()) {
+		return nil
+	}
+	return &problem.Problem{
+		Cause:    "test images are copies of training images, so that score.parallel spends ε twice on them",
+		Evidence: terminal.Count(d.ParallelCopies, "test image"),
+		Remedy:   "remove the copies, or replace score.test_images by score.held_out",
+	}
+}
+
+// largeDelta finds δ·n ≥ 1 for the true number n of units. A config is checked against the declared number only.
+func (d Data) largeDelta() *problem.Problem {
+	n := d.Units.Len() + d.OtherSitesUnits
+	if d.Config.Public || d.Delta*float64(n) < 1 {
+		return nil
+	}
+	return &problem.Problem{
+		Cause: "there are so many more units than data.nominal_size declares " +
+			"that privacy.delta allows one of them to be published",
+		Evidence: fmt.Sprintf("%s at δ %g", terminal.Count(n, "unit"), d.Delta),
+		Remedy:   "declare about how many there are, and choose a privacy.delta well below one over their number",
+		Settings: problem.Keys("data.nominal_size", "privacy.delta"),
+	}
+}

@@ -1,0 +1,272 @@
+package statedir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/format/jsonfile"
+	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/run/statedir/salvage"
+	"github.com/dploda/dploda/internal/system/disk"
+)
+
+// ListCheckpoints reads and checks every checkpoint in a state folder.
+func ListCheckpoints(state string) (*salvage.Listing, error) {
+	dir, err := Dir(state)
+	if err != nil {
+		return nil, err
+	}
+	return salvage.List(dir)
+}
+
+// DescribeCheckpoints is the listing for people.
+func DescribeCheckpoints(l *salvage.Listing) string {
+	var t terminal.Table
+	fmt.Fprintf(&t, "%s: %s\n", l.State, terminal.Count(len(l.Checkpoints)+len(l.Pretrainings), "checkpoint"))
+	if l.LedgerProblem != "" {
+		t.Row("ledger", "cannot be read: %s", l.LedgerProblem)
+	}
+	run := ""
+	for _, f := range l.Checkpoints {
+		if f.Run != run {
+			run = f.Run
+			t.Row("run", "%s", run)
+		}
+		if !f.Whole {
+			t.Row("  DAMAGED", "%s: %s", f.Path, f.Problem)
+			continue
+		}
+		t.Row("  "+f.Phase, "step %d, %d charges, at most %d may follow; %d bytes, whole; the site's ledger %s", f.Step, f.Charges, f.Every, f.Bytes, f.Ledger)
+		t.Row("", "%s", f.Path)
+	}
+	job := ""
+	for _, f := range l.Pretrainings {
+		if f.Job != job {
+			job = f.Job
+			t.Row("pre-training", "%s", job)
+		}
+		if !f.Whole {
+			t.Row("  DAMAGED", "%s: %s", f.Path, f.Problem)
+			continue
+		}
+		t.Row("  "+f.Phase, "step %d; %d bytes, whole", f.Step, f.Bytes)
+		t.Row("", "%s", f.Path)
+	}
+	return terminal.Harmless(t.String())
+}
+
+// CheckpointExport says what to pack.
+type CheckpointExport struct {
+	State string // the state folder
+	Run   string // the run folder, whose identity goes along; "" for none
+	RunID string // needed where the state folder has checkpoints of several runs
+	Out   string // the file to write
+}
+
+// CheckpointFile is an exported checkpoint.
+type CheckpointFile struct {
+	File    string         `json:"file"`
+	Run     string         `json:"run"`
+	Phase   string         `json:"phase"`
+	Step    int            `json:"step"`
+	Charges int            `json:"charges"`
+	Follow  map[string]int `json:"may_have_followed"`
+	Notes   []string       `json:"notes"`
+}
+
+// Text is the file for people.
+func (f *CheckpointFile) Text() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "wrote %s: run %s, %s after %d steps and %d charges\n", f.File, f.Run, f.Phase, f.Step, f.Charges)
+	for _, n := range f.Notes {
+		fmt.Fprintf(&b, "note: %s\n", n)
+	}
+	b.WriteString("It is private: it holds keyed hashes of the images with their key. It holds no run secret.\n")
+	return terminal.Harmless(b.String())
+}
+
+// ExportCheckpoint packs the newest whole checkpoint of a run into one file of
+// mode 0600.
+func ExportCheckpoint(o CheckpointExport) (*CheckpointFile, error) {
+	l, err := ListCheckpoints(o.State)
+	if err != nil {
+		return nil, err
+	}
+	given := o.Run != ""
+	path := filepath.Join(o.Run, "private", "identity.json")
+	if !given { // demo and test runs keep their state in the run folder
+		path = filepath.Join(l.State, "..", "identity.json")
+	}
+	identity, id, err := readIdentity(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && !given:
+	case err != nil:
+		return nil, fmt.Errorf("the identity of the run folder cannot be read: %w", err)
+	case o.RunID == "":
+		o.RunID = id
+	case o.RunID != id:
+		return nil, terminal.Usage(fmt.Errorf("%s is of run %s", path, id))
+	}
+	b, notes, err := l.Export(o.RunID, identity)
+	if err != nil {
+		return nil, err
+	}
+	if identity == nil {
+		notes = append(notes, "the run folder's private/identity.json is not in it: give the folder with --run, or keep the file")
+	}
+	content, err := b.Encode()
+	if err != nil {
+		return nil, err
+	}
+	if err := disk.Create(o.Out, content, 0o600, "choose another file"); err != nil {
+		return nil, err
+	}
+	p := b.Checkpoint.Position
+	return &CheckpointFile{o.Out, p.Run, p.Phase, p.Commits, p.Charges, b.About.Follow, append([]string{}, notes...)}, nil
+}
+
+// ReadIdentity returns private/identity.json of a run folder, and the run's id.
+func ReadIdentity(folder string) (content []byte, run [16]byte, err error) {
+	content, id, err := readIdentity(filepath.Join(folder, "private", "identity.json"))
+	if err != nil {
+		return nil, run, err
+	}
+	run, err = ledger.ParseRunID(id)
+	return content, run, err
+}
+
+func readIdentity(path string) (content []byte, run string, err error) {
+	if content, err = os.ReadFile(path); err != nil {
+		return nil, "", err
+	}
+	var id rundir.Identity
+	if err := jsonfile.Decode(path, content, &id); err != nil {
+		return nil, "", err
+	}
+	return content, ledger.RunID(id.RunID).String(), nil
+}
+
+// CheckpointRestore says what to make of an exported checkpoint.
+type CheckpointRestore struct {
+	File   string
+	State  string // a new state folder
+	Run    string // a new run folder, "" for none: it gets the run's identity
+	Newest bool   // the cluster made no newer checkpoint
+	Lost   string // a number of charges or "all"; "" with Newest
+	Reason string
+}
+
+// lost reads the operator's word.
+func (o CheckpointRestore) lost() (salvage.Lost, error) {
+	const say = "say how many charges may have followed the checkpoint: --newest if the cluster never made a newer one, else --lost-charges N, or --lost-charges all"
+	switch {
+	case o.Newest == (o.Lost != ""):
+		return salvage.Lost{}, terminal.Usage(errors.New(say))
+	case o.Newest:
+		return salvage.Lost{Newest: true}, nil
+	case o.Lost == "all":
+		return salvage.Lost{All: true}, nil
+	}
+	n, err := strconv.ParseUint(o.Lost, 10, 31)
+	if err != nil {
+		return salvage.Lost{}, terminal.Usage(fmt.Errorf("--lost-charges %q is neither a number of charges nor all", o.Lost))
+	}
+	return salvage.Lost{Charges: int(n)}, nil
+}
+
+// Restored is what RestoreCheckpoint made.
+type Restored struct {
+	State   string            `json:"state"`
+	Run     string            `json:"run"`
+	Counted []salvage.Counted `json:"counted"`
+	Notes   []string          `json:"notes"`
+}
+
+// Text is the restored state for people.
+func (r *Restored) Text() string {
+	var t terminal.Table
+	fmt.Fprintf(&t, "%s: run %s is restored under a new secret\n", r.State, r.Run)
+	for _, c := range r.Counted {
+		t.Row("  "+c.Phase, "%d lost charges counted, %d left for %s to go", c.Charges, c.Left, terminal.Count(c.Lacks, "step"))
+		if c.Run != r.Run {
+			t.Row("", "of run %s, which cannot go on from this checkpoint", c.Run)
+		}
+	}
+	for _, n := range r.Notes {
+		t.Row("note", "%s", n)
+	}
+	return terminal.Harmless(t.String())
+}
+
+// maxBundleBytes bounds an exported checkpoint, which is read into memory.
+const maxBundleBytes = 1 << 33
+
+// RestoreCheckpoint makes a state folder, and a run folder if asked, of an
+// exported checkpoint.
+func RestoreCheckpoint(o CheckpointRestore) (*Restored, error) {
+	lost, err := o.lost()
+	if err != nil {
+		return nil, err
+	}
+	content, err := disk.ReadAtMost(o.File, maxBundleBytes)
+	if err != nil {
+		return nil, err
+	}
+	b, err := salvage.Decode(content)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", o.File, err)
+	}
+	if o.Reason == "" {
+		o.Reason = fmt.Sprintf("the cluster was restored from its checkpoint after %d charges of %s", b.Checkpoint.Position.Charges, b.Checkpoint.Position.Phase)
+	}
+	r := &Restored{State: o.State, Run: b.Checkpoint.Position.Run, Notes: []string{
+		"the lost cluster must never run again: what it would spend is in no ledger",
+		"the sampling secret of the steps so far was not destroyed: overwrite " + b.Checkpoint.Position.Run + ".key, and the .key files of other runs, in every old state folder that can still be read; with the ledger they tell who was in each sample",
+		"a run that began after this checkpoint is counted nowhere: if there was one, delete " + o.State + " and restore from a checkpoint of that run",
+	}}
+	if o.Run != "" {
+		if b.Identity == nil {
+			return nil, fmt.Errorf("%s holds no identity of a run folder: restore without --out, and put private/identity.json into the run folder yourself", o.File)
+		}
+		if err := restoreRunFolder(o.Run, b.Identity); err != nil {
+			return nil, err
+		}
+	}
+	if r.Counted, err = salvage.Restore(b, o.State, lost, o.Reason); err != nil {
+		return nil, err
+	}
+	for _, c := range r.Counted {
+		if c.Run == r.Run && c.Left < c.Lacks {
+			r.Notes = append(r.Notes, fmt.Sprintf("%s will end after at most %d of the %d steps that it lacks: no more charges are left", c.Phase, c.Left, c.Lacks))
+		}
+	}
+	return r, nil
+}
+
+// restoreRunFolder makes a run folder that belongs to no config yet: the run's
+// next start brings it.
+func restoreRunFolder(path string, identity []byte) error {
+	target := filepath.Join(path, "private", "identity.json")
+	if old, err := os.ReadFile(target); err == nil && string(old) == string(identity) {
+		return nil // by a restore that went no further
+	}
+	if err := disk.RefuseFull(path, "--out"); err != nil {
+		return err
+	}
+	f, err := rundir.New(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := f.MarkDone(rundir.MarkAdmitted); err != nil {
+		return err
+	}
+	return f.WriteFile(filepath.Join("private", "identity.json"), identity)
+}
