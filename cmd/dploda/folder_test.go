@@ -12,7 +12,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/inputs/drawn"
-	"github.com/dploda/dploda/internal/method/stored/misread"
+	"github.com/dploda/dploda/internal/method/stored"
 )
 
 // completeFolder: a complete run is not begun again, and its folder is no
@@ -70,7 +70,7 @@ func TestChangedData(t *testing.T) {
 	if err := dataset.WriteIdx(folder, dataset.Train, drawn.Shapes(12, 300)); err != nil {
 		t.Fatal(err)
 	}
-	refused(t, exitFailed, "the images, or their units, are not those that this run began with; restore the data folder, or begin a new run with another --out. "+misread.Remedy, command...)
+	refused(t, exitFailed, "the images, or their units, are not those that this run began with; restore the data folder, or begin a new run with another --out. "+stored.MisreadRemedy, command...)
 }
 
 // TestChangedBase: nor does one whose base did, also where only what lies beside the weights

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/method/stored/misread"
+	"github.com/dploda/dploda/internal/method/stored"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
@@ -125,7 +125,7 @@ func TestMovingHouse(t *testing.T) {
 	if err := os.WriteFile(weights, base, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	refused(t, exitFailed, "the images, or their units, are not those that this run began with; restore the data folder, or begin a new run with another --out. "+misread.Remedy, runAt(third)...)
+	refused(t, exitFailed, "the images, or their units, are not those that this run began with; restore the data folder, or begin a new run with another --out. "+stored.MisreadRemedy, runAt(third)...)
 }
 
 // tellsNoPlace looks for parts of paths in all files of a folder.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/method/stored/misread"
+	"github.com/dploda/dploda/internal/method/stored"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
@@ -47,7 +47,7 @@ func TestPrivateRunOfUnits(t *testing.T) {
 
 	// Two people exchange an image: the same images in groups of the same sizes.
 	unitFile(t, folder, "people.csv", func(i int) string { return person(exchanged(i)) })
-	refused(t, exitFailed, "the images, or their units, are not those that this run began with; restore the data folder, or begin a new run with another --out. "+misread.Remedy, command...)
+	refused(t, exitFailed, "the images, or their units, are not those that this run began with; restore the data folder, or begin a new run with another --out. "+stored.MisreadRemedy, command...)
 	unitFile(t, folder, "people.csv", func(i int) string { return person(i) + "\a" })
 	refused(t, exitFailed, filepath.Join(folder, "people.csv")+":2: the unit is not UTF-8 text without control characters; write it in plain text, the same on all lines of the unit", command...)
 

@@ -47,6 +47,9 @@ func TryAdmit(trial *ledger.Machine, a ledger.Admit) (ledger.Admit, error) {
 // PhaseScore is the phase in which a run counts what its classifier gets right.
 const PhaseScore = "score"
 
+// PhaseDirect is the phase that trains a classifier on the images themselves.
+const PhaseDirect = "direct"
+
 // Fitting returns the largest privacy.epsilon at δ, in hundredths, with which the domain admits a
 // run like one that it refuses; 0 if there is none. It scales the noise of all phases alike.
 func Fitting(view ledger.View, d ledger.DomainView, run Cases, delta float64) float64 {

@@ -19,7 +19,6 @@ import (
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/inputs/drawn"
-	"github.com/dploda/dploda/internal/method/stored/misread"
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
@@ -75,8 +74,8 @@ func (r Reader) openFiles(d config.Data, folder string, split dataset.Split) (da
 	if err == nil {
 		return opened, nil
 	}
-	if r.Begun {
-		err = fmt.Errorf("%w. %s", err, misread.Remedy)
+	if r.Remedy != "" {
+		err = fmt.Errorf("%w. %s", err, r.Remedy)
 	}
 	if d.Public {
 		return nil, err

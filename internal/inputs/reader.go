@@ -11,6 +11,8 @@ type Reader struct {
 	Read func(done, of int) // is told how many files have been read; nil: nobody is
 	// Begun says that a fingerprint will fix the images.
 	Begun bool
+	// Remedy, unless empty, ends the error for files that cannot be read.
+	Remedy string
 }
 
 // Units is Reader.Units of a run that has not begun.

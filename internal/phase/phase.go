@@ -1,5 +1,5 @@
 // Package phase is the interface between a run and the methods that read private images. Each
-// method is a package in internal/method and a line in pipeline's registry. Sampling of units, noise,
+// method is a package in internal/method and a line in method.All. Sampling of units, noise,
 // ledger, checkpoints and failover are the run's, and the same for all. See docs/architecture.md#extending-dploda.
 package phase
 
@@ -7,14 +7,11 @@ import (
 	"context"
 	"path/filepath"
 
-	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/command/audit"
 	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/bench"
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/phase/sampler"
@@ -22,7 +19,6 @@ import (
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/diffusion"
-	"github.com/dploda/dploda/worker"
 )
 
 // Method is what a package registers.
@@ -39,7 +35,7 @@ type Method struct {
 	// Audit adds a small instance of so many steps to a run that has the demo's config and base,
 	// and may change both. `dploda audit` attacks each of its mechanisms as Attack says.
 	Audit  func(r *Run, steps int) error
-	Attack audit.Attack
+	Attack Attack
 	// Membership, unless nil, is an attack on the Format's file. It scores candidates higher that the run is more likely to have read.
 	Membership func(ctx context.Context, file []byte, encoder *vit.Model, candidates dataset.Dataset, dev device.Device) ([]float64, error)
 	// Variants have the Audit and Attack of private code that the first instance does not reach.
@@ -53,7 +49,7 @@ type Method struct {
 type Phase interface {
 	About() Info
 	// Task computes the clipped contributions of units, on a worker.
-	Task(plan.Mechanism, *Worker) (worker.Task, error)
+	Task(plan.Mechanism, *Worker) (Task, error)
 	// Learner consumes the noised sums, on a coordinator.
 	Learner(plan.Mechanism, *Coordinator) (Learner, error)
 	// Forecast is what `dploda plan` says.
@@ -162,12 +158,6 @@ type Coordinator struct {
 	Earlier []Learner
 }
 
-// Learner is a coordinator's, and writes its result.
-type Learner interface {
-	coordinator.Learner
-	Save(*Output) error
-}
-
 // An AttributeLearner estimates which attributes go together. It precedes those that estimate their effects.
 type AttributeLearner interface {
 	Moments() attributes.Moments
@@ -205,7 +195,7 @@ type Work struct {
 	Images    int    // in the whole run
 	PerSample int    // so many more for each synthetic image, which count as sampling
 	// Step is timed on one thread and random images; nil takes the rate of an earlier Work of this Name.
-	Step func(context.Context, *Worker) (*bench.Step, error)
+	Step func(context.Context, *Worker) (*device.Workload, error)
 }
 
 // Outcome is a run whose private phases are over.

@@ -7,7 +7,6 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/phase/statistics"
 	"github.com/dploda/dploda/internal/phase/task"
-	"github.com/dploda/dploda/worker"
 )
 
 // PrefetchImages bounds the vectors that wait in memory for their units' turn.
@@ -19,7 +18,7 @@ type Prefetcher struct {
 	*statistics.Extractor
 	Blocks task.Blocks
 	Data   dataset.Dataset
-	Caches []worker.Dropper
+	Caches []Dropper
 	// Compile, unless nil, makes the Extractor, which so takes the device's memory only from the phase's first step on.
 	Compile func() (*statistics.Extractor, error)
 	// Missing returns those of a unit's images that the next step reads and no cache holds. It is nil if none needs the device.

@@ -12,7 +12,6 @@ import (
 	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/bench"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/nn/classifier"
@@ -20,7 +19,6 @@ import (
 	"github.com/dploda/dploda/internal/phase/statistics"
 	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/worker"
 )
 
 // Run is what is known before any private image is opened.
@@ -104,20 +102,20 @@ func (r *Run) Counted() string {
 func (r *Run) Units(n int) string { return terminal.Grouped(n) + " " + r.Counted() }
 
 // Step times a task on its first n units, with the parameters that it has.
-func Step(t worker.Task, m plan.Mechanism, n int) *bench.Step {
+func Step(t Task, m plan.Mechanism, n int) *device.Workload {
 	ids, sum := make([]uint32, n), make([]int32, m.Dim+1)
 	for i := range ids {
 		ids[i] = uint32(i)
 	}
-	return &bench.Step{Images: n, Run: func(ctx context.Context) error {
+	return &device.Workload{Images: n, Run: func(ctx context.Context) error {
 		clear(sum)
 		return t.Accumulate(ctx, 0, [32]byte{1}, ids, sum)
 	}}
 }
 
 // Timed is the Step of a Work that passes images of a shape through a network.
-func (r *Run) Timed(n statistics.Network, shape device.Shape) func(context.Context, *Worker) (*bench.Step, error) {
-	return func(_ context.Context, w *Worker) (*bench.Step, error) {
+func (r *Run) Timed(n statistics.Network, shape device.Shape) func(context.Context, *Worker) (*device.Workload, error) {
+	return func(_ context.Context, w *Worker) (*device.Workload, error) {
 		e, err := statistics.NewExtractor(n, shape, r.Encoder, w.Device, 1)
 		if err != nil {
 			return nil, err

@@ -271,7 +271,7 @@ func (s *Statement) HandsOut(images string, public int) {
 }
 
 // PhaseDirect is the phase that trains a classifier on the images themselves.
-const PhaseDirect = "direct"
+const PhaseDirect = domain.PhaseDirect
 
 // Direct reports that the run has that phase, and so made no images.
 func (s *Statement) Direct() bool {

@@ -15,9 +15,9 @@ import (
 	"github.com/dploda/dploda/internal/data/images"
 	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/method"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/sampler"
-	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -25,7 +25,7 @@ import (
 const specklesFile = "speckles.json"
 
 func init() {
-	runplan.Methods = append(runplan.Methods, phase.Method{Format: &sampler.Format{File: specklesFile, Open: func(_ *sampler.Generator, _ *results.Recipe, content []byte) (sampler.Link, error) {
+	method.All = append(method.All, phase.Method{Format: &sampler.Format{File: specklesFile, Open: func(_ *sampler.Generator, _ *results.Recipe, content []byte) (sampler.Link, error) {
 		var s speckles
 		return &s, json.Unmarshal(content, &s)
 	}}})

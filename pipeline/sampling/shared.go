@@ -12,8 +12,8 @@ import (
 
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/method"
 	"github.com/dploda/dploda/internal/phase/sampler"
-	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/pretrained"
@@ -83,7 +83,7 @@ func openShared(files SharedFiles) (*sharedModel, error) {
 	if m.linked.Encoder, err = files.openEncoder(m.Recipe); err != nil {
 		return nil, err
 	}
-	if err := m.linked.Attach(runplan.Formats(), m.Recipe, m.files); err != nil {
+	if err := m.linked.Attach(method.Formats(), m.Recipe, m.files); err != nil {
 		return nil, fmt.Errorf("%s: %w", m.share, err)
 	}
 	return m, m.verify()
@@ -108,7 +108,7 @@ func (m *sharedModel) verify() error {
 func readReleased(share string, recipe *results.Recipe) (files map[string][]byte, err error) {
 	files = map[string][]byte{}
 	for _, name := range slices.Sorted(maps.Keys(recipe.Hashes())) {
-		if !slices.ContainsFunc(runplan.Formats(), func(f sampler.Format) bool { return f.File == name }) {
+		if !slices.ContainsFunc(method.Formats(), func(f sampler.Format) bool { return f.File == name }) {
 			return nil, fmt.Errorf("the adapter is sampled with %q, which this dploda cannot read: use the one that wrote it", name)
 		}
 		path := filepath.Join(share, name)

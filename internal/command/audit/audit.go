@@ -18,6 +18,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/dploda/dploda/internal/phase"
 )
 
 // Options of Run. Part A requires Process, and part C something to attack.
@@ -150,21 +152,10 @@ func worldsTests(quick bool) []worldsTest {
 // Attack is a mechanism for part C, on canaries that are drawn for it.
 type Attack struct {
 	Name     string
-	Design   Design
-	Steps    int // of the mechanism, for EveryStage
+	Design   phase.Design
+	Steps    int // of the mechanism, for phase.EveryStage
 	Training func(canaries, steps int) (Training, error)
 }
-
-// Design says how canaries take part.
-type Design int
-
-const (
-	Everyone    Design = iota // all in each of two steps
-	FewCanaries               // half as many, for a short vector
-	Subsampled                // a Poisson sample in each of eight steps
-	OneByOne                  // each in a step of its own, for a vector of a few coordinates
-	EveryStage                // all in each of the mechanism's own steps, where these sum different things
-)
 
 func (o Options) partC() (tests []test) {
 	for _, t := range o.oneRuns() {
@@ -192,13 +183,13 @@ func (a Attack) test(quick bool) oneRun {
 		t.images, t.guesses, t.multiplier = 300, 200, 4
 	}
 	switch a.Design {
-	case FewCanaries:
+	case phase.FewCanaries:
 		t.images, t.guesses = t.images/2, t.guesses/2
-	case Subsampled:
+	case phase.Subsampled:
 		t.sampleRate, t.steps = 0.75, 8
-	case EveryStage: // as private as two steps at a multiplier of 8
+	case phase.EveryStage: // as private as two steps at a multiplier of 8
 		t.images, t.guesses, t.steps, t.multiplier, t.everyStep = 128, 64, a.Steps, 8*math.Sqrt(float64(a.Steps)/2), true
-	case OneByOne:
+	case phase.OneByOne:
 		t.images, t.steps, t.guesses, t.multiplier, t.oneByOne = 160, 160, 80, 4, true
 	}
 	return t

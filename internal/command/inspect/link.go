@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/dploda/dploda/internal/run/runplan"
+	"github.com/dploda/dploda/internal/method"
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
@@ -23,7 +23,7 @@ func describeLink(path string) facts {
 	if err != nil {
 		return nil
 	}
-	for _, f := range runplan.Formats() {
+	for _, f := range method.Formats() {
 		if text, err := f.Describe(content); err == nil {
 			return &linkFacts{header{strings.TrimSuffix(f.File, filepath.Ext(f.File)), path}, text}
 		}

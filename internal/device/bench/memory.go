@@ -80,7 +80,7 @@ func MeasureMemory(ctx context.Context, w Work, dev device.Device, threads int) 
 	if step.Close != nil {
 		defer step.Close()
 	}
-	if err := step.whole(ctx); err != nil {
+	if err := step.Whole(ctx); err != nil {
 		return row, err
 	}
 	row.Images, row.PlanBytes = step.Images, r.memory(threads)+step.HostBytes

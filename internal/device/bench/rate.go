@@ -15,7 +15,7 @@ func Rate(ctx context.Context, s *Step, threads int, atLeast time.Duration) (per
 	start, cpu := time.Now(), ProcessTime()
 	for first := true; len(steps) == 0 || time.Since(start) < atLeast; first = false {
 		begin := time.Now()
-		if err := s.whole(ctx); err != nil {
+		if err := s.Whole(ctx); err != nil {
 			return 0, 0, err
 		}
 		took := time.Since(begin)

@@ -21,25 +21,8 @@ type Work struct {
 	New func(dev device.Device, threads int) (*Step, error)
 }
 
-// A Step is a prepared Work. Close, if not nil, ends it.
-type Step struct {
-	Images int // of one Run
-	Run    func(ctx context.Context) error
-	// Update, if not nil, is the part of the step that follows Run: optimizer
-	// and moving average, arithmetic that no stream sees.
-	Update func() error
-	Close  func()
-	// HostBytes is what the plan estimates besides the device's memory.
-	HostBytes int64
-}
-
-// whole is the step with its update.
-func (s *Step) whole(ctx context.Context) error {
-	if err := s.Run(ctx); err != nil || s.Update == nil {
-		return err
-	}
-	return s.Update()
-}
+// A Step is a prepared Work.
+type Step = device.Workload
 
 // Name is what a filter matches.
 func (w Work) Name() string { return w.Kind + "/" + w.Net }
@@ -224,7 +207,7 @@ func newStepRun(ctx context.Context, w Work, dev device.Device, threads int) (*s
 		return nil, err
 	}
 	r.recorder.reset()
-	err = r.step.whole(ctx)
+	err = r.step.Whole(ctx)
 	r.direct, r.executed, r.spared = r.recorder.flops()
 	return r, err
 }
@@ -272,7 +255,7 @@ func (r *stepRun) measureStep(ctx context.Context) error {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	wall, cpu := time.Now(), ProcessTime()
-	err := r.step.whole(ctx)
+	err := r.step.Whole(ctx)
 	r.wall, r.cpu = append(r.wall, time.Since(wall)), append(r.cpu, ProcessTime()-cpu)
 	runtime.ReadMemStats(&after)
 	r.mallocs = append(r.mallocs, after.Mallocs-before.Mallocs)
@@ -315,7 +298,7 @@ func profileWork(ctx context.Context, w Work, dev device.Device) ([]OpTime, floa
 	if step.Close != nil {
 		defer step.Close()
 	}
-	if err := step.whole(ctx); err != nil { // touches all memory
+	if err := step.Whole(ctx); err != nil { // touches all memory
 		return nil, 0, err
 	}
 	r.reset()

@@ -31,18 +31,6 @@ var floors = [][]string{
 	{"cmd", "internal/testkit", "internal/lint"},
 }
 
-// upward are the imports that are yet to be turned round.
-var upward = [][2]string{
-	{"internal/nn/classifier", "model/diffusion"},
-	{"internal/inputs", "internal/method/stored/misread"},
-	{"internal/phase", "coordinator"},
-	{"internal/phase", "internal/command/audit"},
-	{"internal/method", "internal/command/audit"},
-	{"internal/method", "pipeline/privacy"},
-	{"internal/method/finetune", "internal/run/pretraining"},
-	{"pipeline/sampling", "internal/run/runplan"},
-}
-
 // A ban forbids imports that the floors would allow: packages in the trees from import none in the trees of.
 type ban struct {
 	from, of []string
@@ -125,7 +113,7 @@ func check(t *testing.T, rel, path string) {
 			t.Errorf("%s imports %s: %s", rel, target, reason)
 		}
 		if ours && namesAPhase(rel, target) {
-			t.Errorf("%s imports the phase %s: the run walks runplan.Methods, and names none", rel, target)
+			t.Errorf("%s imports the phase %s: the run walks method.All, and names none", rel, target)
 		}
 		if ours && callsKernels(pkg, target) {
 			t.Errorf("%s imports %s: work on images goes into op lists, which any device runs; small vectors are for internal/device/numeric", rel, target)
@@ -175,9 +163,6 @@ func floorOf(pkg string) int {
 
 // forbidden says why pkg may not import target, or is empty.
 func forbidden(pkg, target string) string {
-	if slices.ContainsFunc(upward, func(u [2]string) bool { return within(pkg, u[0]) && target == u[1] }) {
-		return ""
-	}
 	if folderOf(pkg) != folderOf(target) && floorOf(target) >= floorOf(pkg) {
 		return folderOf(target) + " is on no lower floor than " + folderOf(pkg)
 	}
@@ -200,7 +185,7 @@ func within(pkg, tree string) bool { return pkg == tree || strings.HasPrefix(pkg
 
 // namesAPhase allows a method's packages only to that method, to the registry, to init, and to the readers of stored files.
 func namesAPhase(file, target string) bool {
-	const methods, registry = "internal/method/", "internal/run/runplan/phases.go"
+	const methods, registry = "internal/method/", "internal/method/method.go"
 	file = filepath.ToSlash(file)
 	rest, ok := strings.CutPrefix(target, methods)
 	name, _, _ := strings.Cut(rest, "/")

@@ -6,8 +6,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/command/audit"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/nn/augment"
@@ -16,12 +16,10 @@ import (
 	"github.com/dploda/dploda/internal/phase/dpsgd"
 	"github.com/dploda/dploda/internal/phase/section"
 	"github.com/dploda/dploda/internal/phase/task"
-	"github.com/dploda/dploda/pipeline/privacy"
-	"github.com/dploda/dploda/worker"
 )
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Audit: audited, Attack: audit.Attack{Name: "direct classifier", Design: audit.FewCanaries}}
+var Method = phase.Method{New: newPhase, Audit: audited, Attack: phase.Attack{Name: "direct classifier", Design: phase.FewCanaries}}
 
 // direct implements phase.NetworkTrainer.
 type direct struct {
@@ -43,7 +41,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	start, err := net.Encode(net.Initial(r.Spec.Seed))
 	r.Classifier = net
 	r.SetDirect(task.Network(net.Spec), start, "its weights are random")
-	return &direct{run: r, net: net, Info: phase.Info{Name: "direct", Mechanisms: []plan.Mechanism{{Phase: privacy.PhaseDirect, Dim: net.List.Trainable()}}}}, err
+	return &direct{run: r, net: net, Info: phase.Info{Name: "direct", Mechanisms: []plan.Mechanism{{Phase: domain.PhaseDirect, Dim: net.List.Trainable()}}}}, err
 }
 
 func (p *direct) List() (*device.OpList, error) { return p.net.List, nil }
@@ -52,7 +50,7 @@ func (p *direct) Mechanism(noise float64) (plan.Mechanism, error) {
 	return dpsgd.Mechanism(p.Mechanisms[0].Phase, p.run.Spec, p.Mechanisms[0].Dim, noise)
 }
 
-func (p *direct) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
+func (p *direct) Task(m plan.Mechanism, w *phase.Worker) (phase.Task, error) {
 	return dpsgd.NewTask(p.run.Spec, m, w, p.List, func(g *task.Gradient, _ *device.OpList) error {
 		g.Feed = p.net.Feed
 		return g.Executable.SetTrainable(p.net.Initial(p.run.Spec.Seed))

@@ -6,11 +6,8 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/command/audit"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/inputs/drawn"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/phase"
@@ -18,17 +15,16 @@ import (
 	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/internal/phase/section"
 	"github.com/dploda/dploda/internal/phase/task"
-	"github.com/dploda/dploda/internal/run/pretraining"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
+	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/model/unet"
-	"github.com/dploda/dploda/worker"
 )
 
 const name = "finetune"
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Audit: audited, Attack: audit.Attack{Name: "training", Design: audit.Subsampled}}
+var Method = phase.Method{New: newPhase, Audit: audited, Attack: phase.Attack{Name: "training", Design: phase.Subsampled}}
 
 // finetune implements phase.Generative.
 type finetune struct {
@@ -74,7 +70,7 @@ func (p *finetune) Mechanism(noise float64) (plan.Mechanism, error) {
 	return dpsgd.Mechanism(p.Mechanisms[0].Phase, p.run.Spec, p.Mechanisms[0].Dim, noise)
 }
 
-func (p *finetune) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
+func (p *finetune) Task(m plan.Mechanism, w *phase.Worker) (phase.Task, error) {
 	base, drop := p.run.Base, p.run.Spec.Finetune.LabelDrop
 	return dpsgd.NewTask(p.run.Spec, m, w, p.List, func(g *task.Gradient, list *device.OpList) error {
 		a, err := p.Start()
@@ -126,23 +122,22 @@ func (p *finetune) Report(context.Context, *phase.Outcome) (section.Section, err
 }
 
 // auditNet is small, so that an attacker can compute each image's contribution to each step, and
-// has more trained parameters than an audit has images.
-var auditNet = config.PretrainSpec{
-	Name: "audit", Seed: 1, Codec: config.Codec{Unshuffle: 4}, Prediction: "v", Schedule: "cosine",
-	UNet: config.UNet{
-		SampleSize: config.Square(8), BlockOutChannels: []int{8, 16}, LayersPerBlock: 1,
-		DownBlockTypes: []string{"DownBlock2D", "DownBlock2D"}, UpBlockTypes: []string{"UpBlock2D", "UpBlock2D"},
-		NormNumGroups: 4, NormEps: 1e-5, AttentionHeadDim: 8, DownsamplePadding: 1, FlipSinToCos: true,
-	},
-	Train: config.Train{ConditionMix: config.Mix{None: 0.15, Class: 0.85}},
-}
+// has more trained parameters than an audit has images. It sees grey images of 32 pixels as 8 x 8 x 16.
+const auditNet = `{"sample_size": 8, "in_channels": 16, "out_channels": 16, "block_out_channels": [8, 16], "layers_per_block": 1,
+	"down_block_types": ["DownBlock2D", "DownBlock2D"], "up_block_types": ["UpBlock2D", "UpBlock2D"],
+	"norm_num_groups": 4, "norm_eps": 1e-5, "attention_head_dim": 8, "downsample_padding": 1, "flip_sin_to_cos": true, "add_attention": false}`
 
 func audited(r *phase.Run, steps int) error {
-	data, err := dataset.Transform{Pad: [2]int{32, 32}}.Apply(drawn.Shapes(1, 1))
+	network, _, err := unet.ParseConfig([]byte(auditNet))
 	if err != nil {
 		return err
 	}
-	if r.Base, err = pretraining.Untrained(new(auditNet), "", data, draws.New(draws.SeedKey(1, "audit"))); err != nil {
+	network.NumClassEmbeds = len(drawn.Shapes(1, 1).Classes()) + 1
+	r.Base = &pretrained.Base{Traits: pretrained.Traits{
+		Format: 1, Image: [3]int{1, 32, 32}, Unshuffle: 4, Prediction: diffusion.Velocity, Schedule: diffusion.Cosine, Timesteps: 1000,
+		NoLabelRow: true, PublicData: "audit",
+	}}
+	if r.Base.Base, err = unet.NewBase(network, draws.New(draws.SeedKey(1, "audit"))); err != nil {
 		return err
 	}
 	r.Spec.Adapter.Rank, r.Spec.Adapter.Alpha = 2, 2

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/format/safetensors"
@@ -16,8 +17,6 @@ import (
 	"github.com/dploda/dploda/internal/phase/statistics"
 	"github.com/dploda/dploda/internal/phase/statistics/pooled"
 	"github.com/dploda/dploda/internal/phase/task"
-	"github.com/dploda/dploda/pipeline/privacy"
-	"github.com/dploda/dploda/worker"
 )
 
 // direct is a guide that is trained for its classifier alone. It has no pilot. It implements phase.Trainer.
@@ -54,7 +53,7 @@ func newDirect(r *phase.Run) (phase.Phase, error) {
 	p := &direct{&guide{run: r, settings: s, descent: directDescentShare, trust: 1}}
 	size := func(float64) int { return newRelease(p.settings).sumDim() }
 	// This mechanism only sizes the statistics and the forecast. The run calibrates the one that it charges.
-	if err := cmp.Or(p.checkSteps(r.Spec.Finetune.Steps), p.calibrate(privacy.PhaseDirect, r.Spec.Privacy.Epsilon, r.Spec.Finetune.Steps, r.Spec.Finetune.Batch, size)); err != nil {
+	if err := cmp.Or(p.checkSteps(r.Spec.Finetune.Steps), p.calibrate(domain.PhaseDirect, r.Spec.Privacy.Epsilon, r.Spec.Finetune.Steps, r.Spec.Finetune.Batch, size)); err != nil {
 		return nil, err
 	}
 	p.Info = phase.Info{
@@ -97,7 +96,7 @@ func (p *direct) plan(m plan.Mechanism) []*training {
 	return trainings
 }
 
-func (p *direct) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
+func (p *direct) Task(m plan.Mechanism, w *phase.Worker) (phase.Task, error) {
 	return p.newTask(m, p.plan(m), w)
 }
 

@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/command/audit"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/nn/classifier"
 	"github.com/dploda/dploda/internal/phase"
@@ -25,7 +24,7 @@ const name = "guide"
 const File = "guide.safetensors"
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Format: format, Membership: membership, Audit: audited, Attack: audit.Attack{Name: name, Design: audit.EveryStage}}
+var Method = phase.Method{New: newPhase, Format: format, Membership: membership, Audit: audited, Attack: phase.Attack{Name: name, Design: phase.EveryStage}}
 
 type guide struct {
 	phase.Info

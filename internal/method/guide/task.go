@@ -12,7 +12,6 @@ import (
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/statistics"
 	"github.com/dploda/dploda/internal/phase/task"
-	"github.com/dploda/dploda/worker"
 )
 
 // Source: cached features have a mean absolute value below 1, and in these steps a byte holds 21 times that.
@@ -33,11 +32,11 @@ type guideTask struct {
 	readers  *sync.Pool
 }
 
-func (p *guide) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
+func (p *guide) Task(m plan.Mechanism, w *phase.Worker) (phase.Task, error) {
 	return p.newTask(m, p.plan(m), w)
 }
 
-func (p *guide) newTask(m plan.Mechanism, trainings []*training, w *phase.Worker) (worker.Task, error) {
+func (p *guide) newTask(m plan.Mechanism, trainings []*training, w *phase.Worker) (phase.Task, error) {
 	s, err := p.newSchedule(m, trainings)
 	t := &guideTask{schedule: s, worker: w, coins: w.Coins(name)}
 	t.Prefetcher = phase.Prefetcher{Data: w.Data, Example: w.Example, Missing: t.missing, Blocks: task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, Unit: t.unit}}
@@ -56,7 +55,7 @@ func (t *guideTask) SetParameters(state []byte) error {
 	if n, dim := t.Data.Len(), current.dim; t.training != current {
 		t.Drop()
 		t.training, t.codes, t.encoded = current, phase.NewCache[uint8](n, dim), phase.NewCache[float32](n, 4*dim)
-		t.Caches = []worker.Dropper{t.codes, t.encoded}
+		t.Caches = []phase.Dropper{t.codes, t.encoded}
 		t.readers = &sync.Pool{New: func() any { return &reader{t, make([]float32, dim), make([]float32, logistic.Inputs(dim))} }}
 	}
 	return t.Prefetcher.SetParameters(state)

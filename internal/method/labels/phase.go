@@ -11,14 +11,12 @@ import (
 
 	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/command/audit"
 	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/internal/phase/section"
 	"github.com/dploda/dploda/internal/phase/task"
-	"github.com/dploda/dploda/worker"
 )
 
 const (
@@ -29,7 +27,7 @@ const (
 )
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Fixed: epsilonOf, Format: &format, Audit: audited, Attack: audit.Attack{Name: "table of labels", Design: audit.EveryStage}}
+var Method = phase.Method{New: newPhase, Fixed: epsilonOf, Format: &format, Audit: audited, Attack: phase.Attack{Name: "table of labels", Design: phase.EveryStage}}
 
 type labelsPhase struct {
 	phase.Info
@@ -60,7 +58,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	return p, err
 }
 
-func (p *labelsPhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
+func (p *labelsPhase) Task(m plan.Mechanism, w *phase.Worker) (phase.Task, error) {
 	q := newQuery(p.layout)
 	return &task.Blocks{
 		Mechanism: m, Units: w.Units, Threads: w.Threads, SetState: q.fields().SetState,

@@ -10,8 +10,7 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/command/audit"
-	"github.com/dploda/dploda/internal/device/bench"
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/method/mixture/blob"
 	"github.com/dploda/dploda/internal/method/mixture/latent"
@@ -30,8 +29,8 @@ const name = "mixture"
 const File = "mixture.safetensors"
 
 // Method registers the phase, and the file of both mixtures.
-var Method = phase.Method{New: newPhase, Format: FormatOf(read).With(latent.Holds, &latent.Format), Audit: audited, Attack: audit.Attack{Name: "block mixture", Design: audit.EveryStage}, Variants: []phase.Method{
-	{Audit: auditedWithTokens, Attack: audit.Attack{Name: "mixture-tokens", Design: audit.EveryStage}},
+var Method = phase.Method{New: newPhase, Format: FormatOf(read).With(latent.Holds, &latent.Format), Audit: audited, Attack: phase.Attack{Name: "block mixture", Design: phase.EveryStage}, Variants: []phase.Method{
+	{Audit: auditedWithTokens, Attack: phase.Attack{Name: "mixture-tokens", Design: phase.EveryStage}},
 }}
 
 // After returns Method with a further audit, on the attributes that the labels' method counts.
@@ -134,7 +133,7 @@ func (p *mixturePhase) Report(_ context.Context, o *phase.Outcome) (section.Sect
 func (p *mixturePhase) Forecast() phase.Forecast {
 	m, cached := p.Mechanisms[0], int64(0)
 	// The first step is timed. Later ones sum more, but find the terms cached.
-	work := phase.Work{Name: name, Images: int(float64(m.Steps) * p.run.Batch(m)), Step: func(_ context.Context, w *phase.Worker) (*bench.Step, error) {
+	work := phase.Work{Name: name, Images: int(float64(m.Steps) * p.run.Batch(m)), Step: func(_ context.Context, w *phase.Worker) (*device.Workload, error) {
 		t, err := p.Task(m, w)
 		return phase.Step(t, m, w.Data.Len()/4), err
 	}}

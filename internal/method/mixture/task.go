@@ -11,7 +11,6 @@ import (
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/statistics"
 	"github.com/dploda/dploda/internal/phase/task"
-	"github.com/dploda/dploda/worker"
 )
 
 const (
@@ -33,7 +32,7 @@ type mixtureTask struct {
 	selected func(images []uint32) []uint32
 }
 
-func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
+func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (phase.Task, error) {
 	t := &mixtureTask{fit: newFit(p.spec, m), row: w.Row}
 	t.Prefetcher = phase.Prefetcher{Data: w.Data, Blocks: task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, Unit: t.unit, SetState: t.setState}}
 	for _, b := range p.spec.blocks {

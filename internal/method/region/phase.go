@@ -10,10 +10,9 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/command/audit"
 	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/data/regions"
-	"github.com/dploda/dploda/internal/device/bench"
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/phase"
@@ -33,9 +32,9 @@ func After(labels phase.Method) phase.Method {
 		}
 		return errors.Join(r.Add(labels), audited(r, steps))
 	}
-	return phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: "model of masks", Design: audit.EveryStage}, Variants: []phase.Method{
-		{Audit: auditedBoxes, Attack: audit.Attack{Name: "model of boxes", Design: audit.EveryStage}},
-		{Audit: withLabels, Attack: audit.Attack{Name: name + "-effects", Design: audit.EveryStage}},
+	return phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: phase.Attack{Name: "model of masks", Design: phase.EveryStage}, Variants: []phase.Method{
+		{Audit: auditedBoxes, Attack: phase.Attack{Name: "model of boxes", Design: phase.EveryStage}},
+		{Audit: withLabels, Attack: phase.Attack{Name: name + "-effects", Design: phase.EveryStage}},
 	}}
 }
 
@@ -89,7 +88,7 @@ func (p *regionPhase) Report(_ context.Context, o *phase.Outcome) (section.Secti
 func (p *regionPhase) Forecast() phase.Forecast {
 	const steps = 36 // of steering at the full size, each worth about two forward passes of the filters
 	m, model := p.Mechanisms[0], newModel(p.settings)
-	work := phase.Work{Name: name, Images: crops * int(p.run.Misses(m, p.fraction, model.entryBytes())), Step: func(_ context.Context, w *phase.Worker) (*bench.Step, error) {
+	work := phase.Work{Name: name, Images: crops * int(p.run.Misses(m, p.fraction, model.entryBytes())), Step: func(_ context.Context, w *phase.Worker) (*device.Workload, error) {
 		e, err := statistics.NewExtractor(network{model}, model.image(), p.run.Encoder, w.Device, 1)
 		if err != nil {
 			return nil, err

@@ -14,7 +14,6 @@ import (
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/statistics"
 	"github.com/dploda/dploda/internal/phase/task"
-	"github.com/dploda/dploda/worker"
 )
 
 const (
@@ -37,7 +36,7 @@ type regionTask struct {
 	features *phase.Cache[byte]
 }
 
-func (p *regionPhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
+func (p *regionPhase) Task(m plan.Mechanism, w *phase.Worker) (phase.Task, error) {
 	if w.Annotation == nil {
 		return nil, errors.New("the images have no masks or boxes")
 	}

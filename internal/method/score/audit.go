@@ -7,7 +7,6 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/command/audit"
 	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/nn/draws"
@@ -23,7 +22,7 @@ type variant struct {
 }
 
 func (v variant) of(trainer phase.Method) phase.Method {
-	return phase.Method{Attack: audit.Attack{Name: v.name, Design: audit.OneByOne}, Audit: func(r *phase.Run, steps int) error {
+	return phase.Method{Attack: phase.Attack{Name: v.name, Design: phase.OneByOne}, Audit: func(r *phase.Run, steps int) error {
 		r.Classes = r.Classes[:2]
 		if err := audited(r, steps, trainer); err != nil {
 			return err

@@ -11,7 +11,6 @@ import (
 
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/command/audit"
 	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/format/terminal"
@@ -21,12 +20,11 @@ import (
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/section"
 	"github.com/dploda/dploda/internal/phase/task"
-	"github.com/dploda/dploda/worker"
 )
 
 // AuditedOn registers the phase. Its audit scores the untrained classifier of another method.
 func AuditedOn(trainer phase.Method) phase.Method {
-	return phase.Method{New: newPhase, Fixed: inSequenceEpsilon, Unused: unused, Attack: audit.Attack{Name: "score", Design: audit.OneByOne},
+	return phase.Method{New: newPhase, Fixed: inSequenceEpsilon, Unused: unused, Attack: phase.Attack{Name: "score", Design: phase.OneByOne},
 		Audit: func(r *phase.Run, steps int) error { return audited(r, steps, trainer) },
 		Variants: []phase.Method{
 			variant{"score of several labels", 2, attributes.MaxLabels - 1, 0}.of(trainer), variant{"score of labels without a class", 1, attributes.MaxLabels - 1, 0}.of(trainer),
@@ -93,7 +91,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	return p, nil
 }
 
-func (p *score) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
+func (p *score) Task(m plan.Mechanism, w *phase.Worker) (phase.Task, error) {
 	counts := &task.Score{Mechanism: m, Data: w.Data, Units: w.Units, Spec: p.network, Opener: p.run.Opener, Device: w.Device, Threads: w.Threads}
 	if !p.run.Regions.Empty() && w.Annotation == nil {
 		return nil, errors.New("the images to be scored have no masks or boxes")

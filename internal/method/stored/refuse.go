@@ -52,3 +52,7 @@ func RefusePretraining(p *config.PretrainSpec) error {
 	}
 	return nil
 }
+
+// MisreadRemedy ends the refusal of a begun run whose files are not read as they were when it began.
+const MisreadRemedy = "If no file has changed since an earlier release began the run, finish it with release 0.8.0, " +
+	"which reads files as those did"

@@ -1,6 +1,6 @@
 package classifier
 
-import "github.com/dploda/dploda/model/diffusion"
+import "github.com/dploda/dploda/internal/device/numeric/linalg"
 
 // BestMapping says how far public classes alone would get: given how many
 // images of each private class (column) a classifier of public classes (rows)
@@ -70,7 +70,7 @@ func (n *NearestCentroid) Predict(images Images) []int {
 func levels(images Images, i int) []float32 {
 	image := images.Image(i)
 	values := make([]float32, len(image))
-	diffusion.Levels(values, image)
+	linalg.Levels(values, image)
 	return values
 }
 

@@ -2,9 +2,9 @@ package classifier
 
 import (
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/nn/augment"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/model/diffusion"
 )
 
 // Tanh is the network that DP-SGD trains on private images. It is small, because each parameter
@@ -71,7 +71,7 @@ func (t *Direct) Initial(seed uint64) []float32 {
 func (t *Direct) Feed(s device.Stream, lane int, d *draws.Draws, id uint32, k int, image []uint8, label int) error {
 	values := make([]float32, 2*len(image)+t.Classes)
 	pixels, warped, target := values[:len(image)], values[len(image):2*len(image)], values[2*len(image):]
-	diffusion.Levels(pixels, image)
+	linalg.Levels(pixels, image)
 	stream := d.Stream(uint64(id), uint16(k), draws.Augment)
 	if t.Mirror && stream.Intn(2) == 1 {
 		augment.Mirror(pixels, t.Shape)

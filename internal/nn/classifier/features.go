@@ -10,9 +10,9 @@ import (
 	"gonum.org/v1/gonum/stat"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/batch"
-	"github.com/dploda/dploda/model/diffusion"
 )
 
 // Features maps images to what a CNN trained on public images sees in them: the
@@ -157,7 +157,7 @@ func (f *Features) Gaussian(ctx context.Context, dev device.Device, threads int,
 	rows, out := mat.NewDense(n, d, nil), list.Shapes[list.Outputs[0].Value]
 	load := func(s device.Stream, lane, i int) error {
 		values := make([]float32, f.Shape.Len())
-		diffusion.Levels(values, images.Image(i))
+		linalg.Levels(values, images.Image(i))
 		return s.SetInput(imageInput, lane, values)
 	}
 	read := func(s device.Stream, lane, i int) error {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/bench"
 	"github.com/dploda/dploda/internal/nn/classifier"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/nn/vit"
@@ -96,8 +95,8 @@ func (e *Extractor) run(s device.Stream, vectors [][]float32, read func(lane int
 }
 
 // Step is one micro-batch of some images, to be timed.
-func (e *Extractor) Step(data classifier.Images) *bench.Step {
-	return &bench.Step{Images: e.lanes, Run: func(ctx context.Context) error {
+func (e *Extractor) Step(data classifier.Images) *device.Workload {
+	return &device.Workload{Images: e.lanes, Run: func(ctx context.Context) error {
 		_, err := e.Extract(ctx, e.lanes, func(i int) Example { return ExampleOf(data.Image(i % data.Len())) })
 		return err
 	}}

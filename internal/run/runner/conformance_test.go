@@ -20,6 +20,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/inputs/drawn"
+	"github.com/dploda/dploda/internal/method"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/internal/run/runner/rundata"
@@ -53,7 +54,7 @@ func packageOf(p phase.Phase) string { return path.Base(reflect.TypeOf(p).Elem()
 
 // eachMethod runs a subtest for every registered method.
 func eachMethod(t *testing.T, test func(*testing.T, *subject)) {
-	for _, method := range runplan.Methods {
+	for _, method := range method.All {
 		s := newSubject(t, method)
 		t.Run(s.name, func(t *testing.T) { test(t, s) })
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/dploda/dploda/internal/command/audit/specimen"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/dpsgd"
 	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/internal/run/evaluate"
@@ -232,8 +233,8 @@ func TestTheAuditFindsACountOfImages(t *testing.T) {
 		return training, err
 	}
 	report, err := audit.Run(t.Context(), audit.Options{Quick: true, Parts: "C", Attacks: []audit.Attack{
-		{Name: "training", Design: audit.Subsampled, Training: attacked(t, "direct classifier")},
-		{Name: "score", Design: audit.OneByOne, Training: leaky},
+		{Name: "training", Design: phase.Subsampled, Training: attacked(t, "direct classifier")},
+		{Name: "score", Design: phase.OneByOne, Training: leaky},
 	}})
 	must(t, err)
 	if rows := report.Rows; !rows[0].Pass || !rows[1].Pass || rows[2].Pass || !rows[3].Pass {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/format/rundir"
-	"github.com/dploda/dploda/internal/method/stored/misread"
+	"github.com/dploda/dploda/internal/method/stored"
 	"github.com/dploda/dploda/internal/phase/dpsgd"
 	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/internal/run/runner/rundata"
@@ -78,7 +78,7 @@ func checkSameImages(id *rundir.Identity, source rundata.Source, data *rundata.D
 		what = "the images, their masks or boxes, or their units,"
 	}
 	return fmt.Errorf("%s are not those that this run began with; %s. %s",
-		what, remedyForOtherImages(id, source, beginAnew), misread.Remedy)
+		what, remedyForOtherImages(id, source, beginAnew), stored.MisreadRemedy)
 }
 
 // checkSameBase refuses another base or encoder than the run began with.

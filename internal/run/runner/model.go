@@ -9,9 +9,9 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/method"
 	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/internal/run/runner/tasks"
-	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -50,7 +50,7 @@ func loadModel(p *prepared) (*model, error) {
 func newModel(p *prepared, a *adapter.Adapter, recipe results.Recipe, files map[string][]byte) (*model, error) {
 	m := &model{newGenerator(p, a), recipe, files}
 	tasks.FollowTrial(m.Generator, &recipe)
-	if err := m.Attach(runplan.Formats(), &recipe, m.files); err != nil {
+	if err := m.Attach(method.Formats(), &recipe, m.files); err != nil {
 		return nil, fmt.Errorf("%s: %w", p.folder.Share(), err)
 	}
 	return m, nil

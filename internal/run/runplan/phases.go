@@ -5,40 +5,9 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/method/direct"
-	"github.com/dploda/dploda/internal/method/finetune"
-	"github.com/dploda/dploda/internal/method/guide"
-	"github.com/dploda/dploda/internal/method/labels"
-	"github.com/dploda/dploda/internal/method/mixture"
-	"github.com/dploda/dploda/internal/method/mixture/latent"
-	"github.com/dploda/dploda/internal/method/region"
-	"github.com/dploda/dploda/internal/method/score"
-	"github.com/dploda/dploda/internal/method/stored"
+	"github.com/dploda/dploda/internal/method"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/phase/sampler"
 )
-
-// Methods is the registry of all that reads private images, in the order in which runs take it.
-var Methods = []phase.Method{
-	labels.Method,
-	latent.Method,
-	mixture.After(labels.Method),
-	guide.After(labels.Method),
-	region.After(labels.Method),
-	finetune.Method,
-	direct.Method,
-	score.AuditedOn(direct.Method),
-}
-
-// Formats are the methods' files that take part in sampling, in the order of the chain.
-func Formats() (formats []sampler.Format) {
-	for _, m := range Methods {
-		if m.Format != nil {
-			formats = append(formats, *m.Format)
-		}
-	}
-	return stored.Formats(formats)
-}
 
 // Releases yields the mechanisms of a calibrated run, each with its phase.
 func (r *Plan) Releases() iter.Seq2[phase.Phase, plan.Mechanism] {
@@ -93,7 +62,7 @@ func (r *Plan) Auxiliary() []plan.Mechanism {
 
 // Notes say what the config forgoes, and what its phases warn of.
 func (r *Plan) Notes() (notes []string) {
-	for _, m := range Methods {
+	for _, m := range method.All {
 		if m.Unused != nil {
 			notes = append(notes, m.Unused(&r.Run))
 		}

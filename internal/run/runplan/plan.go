@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/method"
 	"github.com/dploda/dploda/internal/method/stored"
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/phase"
@@ -97,12 +98,12 @@ func newPlan(spec *config.RunSpec, base *pretrained.Base, encoder *vit.Model) (*
 	if len(r.Classes) == 0 {
 		return nil, errors.New("data.class_names must list the classes of the images")
 	}
-	for _, m := range Methods {
+	for _, m := range method.All {
 		if m.Fixed != nil && m.Fixed(&r.Run) > 0 {
 			r.Fixed = append(r.Fixed, m.Fixed(&r.Run))
 		}
 	}
-	for _, m := range Methods {
+	for _, m := range method.All {
 		if err := r.Add(m); err != nil {
 			return nil, err
 		}

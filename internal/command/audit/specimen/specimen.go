@@ -15,9 +15,9 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/inputs/drawn"
+	"github.com/dploda/dploda/internal/method"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/worker"
 )
@@ -31,8 +31,7 @@ func Attacks() (attacks []audit.Attack, _ error) {
 			return nil, err
 		}
 		for i, m := range r.Phases[len(r.Phases)-1].About().Mechanisms {
-			a := method.Attack
-			a.Steps = m.Steps
+			a := audit.Attack{Name: method.Attack.Name, Design: method.Attack.Design, Steps: m.Steps}
 			if i > 0 {
 				a.Name = m.Phase
 			}
@@ -45,7 +44,7 @@ func Attacks() (attacks []audit.Attack, _ error) {
 
 // Methods returns the registered methods, each followed by its variants.
 func Methods() (methods []phase.Method) {
-	for _, m := range runplan.Methods {
+	for _, m := range method.All {
 		methods = append(append(methods, m), m.Variants...)
 	}
 	return methods
@@ -131,7 +130,7 @@ func Training(method phase.Method, mechanism, canaries, steps int) (audit.Traini
 		return audit.Training{}, err
 	}
 	each := 1
-	if method.Attack.Design == audit.OneByOne {
+	if method.Attack.Design == phase.OneByOne {
 		each = UnitImages
 	}
 	unitOf := make([]uint32, canaries*each)

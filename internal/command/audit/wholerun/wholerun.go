@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/command/audit/canaries"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/method"
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/run/runner"
 	"github.com/dploda/dploda/internal/run/runplan"
@@ -68,7 +69,7 @@ func attackShare(ctx context.Context, c canaries.Collection, present []bool, noi
 // membership sums the scores of the methods' attacks on their files.
 func membership(ctx context.Context, share string, encoder *vit.Model, candidates dataset.Dataset) ([]float64, error) {
 	total := make([]float64, candidates.Len())
-	for _, m := range runplan.Methods {
+	for _, m := range method.All {
 		if m.Membership == nil {
 			continue
 		}

@@ -9,21 +9,19 @@ import (
 	"github.com/dploda/dploda/dp/account"
 	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/command/audit"
-	"github.com/dploda/dploda/internal/device/bench"
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/internal/phase/section"
 	"github.com/dploda/dploda/internal/phase/task"
-	"github.com/dploda/dploda/worker"
 )
 
 const name = "mixture"
 
 // Method registers the phase. Package mixture registers its file, which has the same name.
-var Method = phase.Method{New: newPhase, Audit: audited, Attack: audit.Attack{Name: name, Design: audit.EveryStage}}
+var Method = phase.Method{New: newPhase, Audit: audited, Attack: phase.Attack{Name: name, Design: phase.EveryStage}}
 
 type mixturePhase struct {
 	phase.Info
@@ -89,7 +87,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	}}, nil
 }
 
-func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
+func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (phase.Task, error) {
 	return blocks(New(p.spec, phase.Sigma(m)), m, w), nil
 }
 
@@ -135,7 +133,7 @@ func (p *mixturePhase) Forecast() phase.Forecast {
 		Details:     details{p.spec, p.Epsilon, m.NoiseMultiplier()},
 		ClassSignal: float64(n) / float64(p.spec.Classes) / m.NoiseMultiplier(),
 		// The first round is timed. Later ones sum more, but find the features cached.
-		Work: []phase.Work{{Name: name, Images: n * Rounds, Step: func(_ context.Context, w *phase.Worker) (*bench.Step, error) {
+		Work: []phase.Work{{Name: name, Images: n * Rounds, Step: func(_ context.Context, w *phase.Worker) (*device.Workload, error) {
 			return phase.Step(blocks(New(p.spec, phase.Sigma(m)), m, w), m, w.Data.Len()/4), nil
 		}}},
 	}

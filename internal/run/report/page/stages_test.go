@@ -7,7 +7,7 @@ import (
 
 	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/inputs/config"
-	"github.com/dploda/dploda/internal/run/runplan"
+	"github.com/dploda/dploda/internal/method"
 )
 
 func TestEveryPhaseHasAStage(t *testing.T) {
@@ -21,8 +21,8 @@ func TestEveryPhaseHasAStage(t *testing.T) {
 	for _, s := range append(planStages(&all), planStages(&config.RunSpec{})...) {
 		phases[s.phase] = true
 	}
-	if delete(phases, ""); len(phases) < len(runplan.Methods)-2 { // the mixtures share a stage
-		t.Errorf("the bar has %v for %d methods: add the new one to planStages", phases, len(runplan.Methods))
+	if delete(phases, ""); len(phases) < len(method.All)-2 { // the mixtures share a stage
+		t.Errorf("the bar has %v for %d methods: add the new one to planStages", phases, len(method.All))
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/method/stored"
 	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/internal/system/disk"
 )
@@ -40,7 +41,7 @@ type Data struct {
 
 // Open reads the images of the private phases, and their units.
 func (s Source) Open() (*Data, error) {
-	images, err := s.Reader.Train(s.Spec.Data, s.Folder)
+	images, err := s.reader().Train(s.Spec.Data, s.Folder)
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +57,15 @@ func (s Source) Open() (*Data, error) {
 }
 
 // OpenTest reads the folder's test images.
-func (s Source) OpenTest() (dataset.Dataset, error) { return s.Reader.Test(s.Spec.Data, s.Folder) }
+func (s Source) OpenTest() (dataset.Dataset, error) { return s.reader().Test(s.Spec.Data, s.Folder) }
+
+// reader tells the owner of a begun run how to finish it if its files cannot be read.
+func (s Source) reader() inputs.Reader {
+	if s.Reader.Begun {
+		s.Reader.Remedy = stored.MisreadRemedy
+	}
+	return s.Reader
+}
 
 // OpenScored reads Data.Scored.
 func (s Source) OpenScored() (*Set, error) {

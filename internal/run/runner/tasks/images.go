@@ -7,6 +7,7 @@ import (
 
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/method/stored"
 	"github.com/dploda/dploda/internal/run/crew"
 	"github.com/dploda/dploda/internal/run/runner/rundata"
 )
@@ -95,7 +96,7 @@ func (w *Provider) holdImages(source rundata.Source, j crew.Job) (_ *rundata.Dat
 
 // workerSource reads images without the checks of a new run, which are the coordinator's.
 func workerSource(spec *config.RunSpec, folder, cache string) rundata.Source {
-	return rundata.Source{Spec: spec, Folder: folder, Reader: inputs.Reader{Kept: rundata.KeptIn(cache), Begun: true}}
+	return rundata.Source{Spec: spec, Folder: folder, Reader: inputs.Reader{Kept: rundata.KeptIn(cache), Begun: true, Remedy: stored.MisreadRemedy}}
 }
 
 func readTraining(s rundata.Source, key [32]byte) (heldImages, error) {

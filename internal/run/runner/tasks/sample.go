@@ -14,11 +14,11 @@ import (
 	"github.com/dploda/dploda/internal/data/images"
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/method"
 	"github.com/dploda/dploda/internal/network/wire"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/phase/parts"
 	"github.com/dploda/dploda/internal/phase/sampler"
-	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -84,7 +84,7 @@ func (f *Factory) decodeSampling(from *samplingFrom) (g *sampler.Generator, err 
 // attach gives a worker's generator its links.
 func (s *samplingFrom) attach(g *sampler.Generator) error {
 	FollowTrial(g, &s.Recipe)
-	err := g.Attach(runplan.Formats(), &s.Recipe, s.Files)
+	err := g.Attach(method.Formats(), &s.Recipe, s.Files)
 	if s.Trial {
 		g.BeginTrial()
 	}

@@ -1,0 +1,18 @@
+package phase
+
+// Attack tells `dploda audit` how to attack a method's mechanisms.
+type Attack struct {
+	Name   string // of its row
+	Design Design
+}
+
+// Design says how canaries take part.
+type Design int
+
+const (
+	Everyone    Design = iota // all in each of two steps
+	FewCanaries               // half as many, for a short vector
+	Subsampled                // a Poisson sample in each of eight steps
+	OneByOne                  // each in a step of its own, for a vector of a few coordinates
+	EveryStage                // all in each of the mechanism's own steps, where these sum different things
+)
