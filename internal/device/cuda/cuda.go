@@ -110,6 +110,9 @@ const maxLanes = 4096
 // Kind names the GPU's architecture and the arithmetic. The micro-batch is part of it:
 // summed gradients are added in its order.
 func (d *gpu) Kind() string {
+	if d.about.Simulated {
+		return fmt.Sprintf("cuda-simulated-%s-%d", d.Precision, d.Options.Lanes)
+	}
 	units := ""
 	if d.groups {
 		units = "a" // as NVIDIA's compilers call it

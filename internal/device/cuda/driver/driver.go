@@ -44,6 +44,7 @@ type GPU struct {
 	ClockKHz        int // of the multiprocessors, at most
 	MemoryClockKHz  int
 	MemoryBusBits   int
+	Simulated       bool // it computes nothing: see package simulation
 }
 
 // Launch is one start of a kernel.
