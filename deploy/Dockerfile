@@ -22,8 +22,11 @@ COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /src/LICENSE /out/THIRD_PARTY_LICENSES.txt /usr/share/doc/dploda/
 COPY --from=build-cuda /out/dploda /usr/local/bin/dploda
 COPY --from=build-cuda --chown=65532:65532 /out/state /var/lib/dploda
+# Containers that mount one volume here share the locks of the GPUs.
+COPY --from=build-cuda --chown=65532:65532 /out/state /run/dploda
 USER 65532:65532
-ENV NVIDIA_VISIBLE_DEVICES=all NVIDIA_DRIVER_CAPABILITIES=compute
+# The image names no GPU, so a container has those that it was given and no others.
+ENV NVIDIA_DRIVER_CAPABILITIES=compute XDG_RUNTIME_DIR=/run/dploda
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["/usr/local/bin/dploda"]
 CMD ["--help"]

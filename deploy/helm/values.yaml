@@ -46,10 +46,11 @@ gpuWorkers:
   image: {repository: dploda-cuda, tag: latest}
   resources:
     requests: {cpu: "8", memory: 16Gi}
-    limits: {memory: 32Gi, nvidia.com/gpu: "1"}
-  runtimeClassName: "" # nvidia on k3s
+    # A pod gets one GPU, unless a limit names a resource of NVIDIA's, such as nvidia.com/gpu: 8 or nvidia.com/mig-3g.40gb: 1.
+    limits: {memory: 32Gi}
+  runtimeClassName: nvidia # "" where the cluster has no such class, and its default runtime hands GPUs over
   nodeSelector: {}
-  tolerations: [] # as in [{key: nvidia.com/gpu, operator: Exists, effect: NoSchedule}]
+  tolerations: [{key: nvidia.com/gpu, operator: Exists, effect: NoSchedule}]
 
 # The images, which every pod reads.
 data:

@@ -6,10 +6,11 @@ FROM debian:13-slim
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*
 COPY LICENSE THIRD_PARTY_LICENSES.txt /usr/share/doc/dploda/
 COPY dploda /usr/local/bin/dploda
-# A new volume takes its owner from the image.
-RUN install -d -m 0700 -o 65532 -g 65532 /var/lib/dploda
+# A new volume takes its owner from the image. Containers that mount one at /run/dploda share the locks of the GPUs.
+RUN install -d -m 0700 -o 65532 -g 65532 /var/lib/dploda /run/dploda
 USER 65532:65532
-ENV NVIDIA_VISIBLE_DEVICES=all NVIDIA_DRIVER_CAPABILITIES=compute
+# The image names no GPU, so a container has those that it was given and no others.
+ENV NVIDIA_DRIVER_CAPABILITIES=compute XDG_RUNTIME_DIR=/run/dploda
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["/usr/local/bin/dploda"]
 CMD ["--help"]

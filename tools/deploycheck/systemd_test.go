@@ -14,7 +14,7 @@ var units = []string{"dploda-coordinator.service", "dploda-worker.service", "dpl
 // a misspelt key is a warning to systemd, and a hole in the fence to us.
 var sections = map[string]string{
 	"Unit": "Description Documentation Wants After StartLimitIntervalSec",
-	"Service": "Type ExecStart Environment EnvironmentFile Restart RestartSec KillSignal KillMode TimeoutStopSec DynamicUser User Group StateDirectory StateDirectoryMode CacheDirectory CacheDirectoryMode UMask " +
+	"Service": "Type ExecStart ExecStartPre RuntimeDirectory RuntimeDirectoryPreserve Environment EnvironmentFile Restart RestartSec KillSignal KillMode TimeoutStopSec DynamicUser User Group StateDirectory StateDirectoryMode CacheDirectory CacheDirectoryMode UMask " +
 		"LimitCORE LimitNOFILE MemorySwapMax NoNewPrivileges CapabilityBoundingSet AmbientCapabilities ProtectSystem ProtectHome ProtectProc ProcSubset " +
 		"PrivateTmp PrivateDevices PrivateMounts ProtectClock ProtectControlGroups ProtectHostname ProtectKernelLogs ProtectKernelModules ProtectKernelTunables " +
 		"RestrictAddressFamilies RestrictNamespaces RestrictRealtime RestrictSUIDSGID LockPersonality MemoryDenyWriteExecute RemoveIPC SystemCallArchitectures SystemCallFilter",
@@ -78,6 +78,9 @@ func TestSystemdVerifies(t *testing.T) {
 		// It looks for the program, which is not installed here.
 		path := filepath.Join(t.TempDir(), name)
 		content := strings.ReplaceAll(string(read(t, "systemd", name)), "/usr/local/bin/dploda", "/bin/true")
+		if name == "dploda-worker.service" { // with its drop-in, which only adds to it
+			content += string(read(t, "systemd", "gpu.conf"))
+		}
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}

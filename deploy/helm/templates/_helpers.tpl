@@ -102,6 +102,22 @@ own lies in memory, so that a key is on no node's disk. */ -}}
   persistentVolumeClaim: {claimName: {{ .Values.data.claim | default "dploda-data" }}, readOnly: true}
 {{- end }}
 
+{{- /* Resources with one GPU, unless they name a resource of NVIDIA's. Helm would merge a default among the values with that one. */ -}}
+{{- define "dploda.gpuResources" -}}
+{{- $limits := dict }}
+{{- $named := false }}
+{{- range $name, $amount := .limits }}
+{{- if $amount }}
+{{- $_ := set $limits $name $amount }}
+{{- $named = or $named (hasPrefix "nvidia.com/" $name) }}
+{{- end }}
+{{- end }}
+{{- if not $named }}
+{{- $_ := set $limits "nvidia.com/gpu" "1" }}
+{{- end }}
+{{- toJson (set (omit . "limits") "limits" $limits) }}
+{{- end }}
+
 {{- /* A set of workers: numbered pods, not a Deployment, for each has a name and a key of its own. */ -}}
 {{- define "dploda.workers" -}}
 apiVersion: v1
@@ -166,7 +182,7 @@ spec:
           {{- include "dploda.probes" 7404 | nindent 10 }}
           securityContext:
             {{- include "dploda.confined" . | nindent 12 }}
-          resources: {{ toJson .workers.resources }}
+          resources: {{ if eq .kind "gpu" }}{{ include "dploda.gpuResources" .workers.resources }}{{ else }}{{ toJson .workers.resources }}{{ end }}
           volumeMounts:
             - {name: identity, mountPath: /identity, readOnly: true}
             - {name: data, mountPath: /data, readOnly: true}

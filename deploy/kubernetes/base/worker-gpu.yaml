@@ -1,7 +1,6 @@
 # GPU workers: NOT TRIED ON A GPU YET. They need NVIDIA's device plug-in and the image
-# of --target cuda (deploy/Dockerfile): dploda:latest computes on the CPU and would hold
-# the GPU idle. kustomization.yaml leaves this file out. A run is computed on one kind of
-# device, unless its config names several.
+# of --target cuda (deploy/Dockerfile). kustomization.yaml leaves this file out. A pod's one
+# worker computes on all GPUs of its limit, and fails without one.
 apiVersion: v1
 kind: Service
 metadata:
@@ -36,6 +35,9 @@ spec:
             matchLabels: {app.kubernetes.io/name: dploda, app.kubernetes.io/component: gpu}
       automountServiceAccountToken: false
       enableServiceLinks: false
+      # Remove this where the cluster has no such class, and its default runtime hands GPUs over.
+      runtimeClassName: nvidia
+      tolerations: [{key: nvidia.com/gpu, operator: Exists, effect: NoSchedule}]
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
