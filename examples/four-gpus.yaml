@@ -1,4 +1,4 @@
-# DP-LoDA with 5 million per-example gradients, for a cluster of four GPU workers and 25,000 private images in ten classes:
+# DP-LoDA with 5 million per-example gradients, for four GPUs, as a cluster's four workers or by `dploda run`, and 25,000 private images in ten classes:
 #   dploda init pictures --nominal-size 25000 --epsilon 10 --gradients 5000000
 # These settings extrapolate: only 30,000 gradients have been measured, and on no GPU (docs/planning.md).
 #   dploda plan examples/four-gpus.yaml    # on one of the GPU machines, for the time

@@ -165,6 +165,9 @@ func (s *session) compute(ctx context.Context, p *assignment) error {
 	case p.State != s.state || p.Phase != s.phase:
 		return errors.New("the assignment starts from parameters that this worker has not loaded")
 	}
+	if d, ok := task.(Divider); ok {
+		d.Divide(len(p.Ring))
+	}
 	sum := s.zeroes(int(p.Dim) + 1)
 	defer clear(sum)
 	if err := task.Accumulate(ctx, p.Step, p.DrawKey, p.IDs, sum); err != nil {

@@ -13,6 +13,13 @@ type Measurer interface {
 	Speed() float64
 }
 
+// A Divider is a Task that sizes its micro-batches by how many workers share a step. That number is
+// public, whereas the size of a share is not.
+type Divider interface {
+	// Divide is called before Accumulate.
+	Divide(workers int)
+}
+
 // announcedChange is by which factor a speed must have changed to be announced
 // again, so that shares do not follow every breath of the machine.
 const announcedChange = 1.2

@@ -7,7 +7,7 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 )
 
-// gpuShare returns what tells for which share of the time from now on the GPU has had work; nil without a GPU.
+// gpuShare returns what tells for which share of the time from now on a GPU has had work, on average; nil without a GPU.
 func gpuShare() func() float64 {
 	gpu, ok := choice.Current().(device.Timed)
 	if !ok {

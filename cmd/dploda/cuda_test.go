@@ -39,25 +39,8 @@ const (
 // TestADefaultRunOnAGPU takes the config that init writes, shortened, through the emulation
 // and through the processor. The test seed gives both the same samples and noise.
 func TestADefaultRunOnAGPU(t *testing.T) {
-	drivers, folder := t.TempDir(), t.TempDir()
-	check(t, os.Symlink(emulation.Library(t), filepath.Join(drivers, "libcuda.so.1")))
-	t.Setenv("LD_LIBRARY_PATH", drivers)
-	config := filepath.Join(folder, "run.yaml")
-	succeed(t, "init", stripes(t), "--public", "--epsilon", "50", "--base", stripesBase(t), "--out", config)
-	text := string(read(t, config))
-	for _, edit := range [][2]string{
-		{`(?m)^guide: {}`, "guide: {steps: 24}"},
-		{`(?m)^finetune: {}`, "finetune: {batch: 12, steps: 3}\nevaluate: {epochs: 1, baselines: false}"},
-		{`(?m)^sample: {images: \d+`, "sample: {images: 32"},
-	} {
-		pattern := regexp.MustCompile(edit[0])
-		if !pattern.MatchString(text) {
-			t.Fatalf("the config has no %s:\n%s", pattern, text)
-		}
-		text = pattern.ReplaceAllString(text, edit[1])
-	}
-	check(t, os.WriteFile(config, []byte(text), 0o600))
-
+	emulate(t)
+	config, folder := stripesConfig(t, 24, 32), t.TempDir()
 	share := func(name, device, kind string) string {
 		out := filepath.Join(folder, name)
 		var report results.Report
@@ -102,6 +85,33 @@ func TestADefaultRunOnAGPU(t *testing.T) {
 	if len(ours) != 32*one || !(d <= imagesTolerance) || between < 2*imagesTolerance {
 		t.Errorf("%d images do not match the processor's", len(ours)/one)
 	}
+}
+
+// emulate gives the program the emulation as its driver.
+func emulate(t *testing.T) {
+	drivers := t.TempDir()
+	check(t, os.Symlink(emulation.Library(t), filepath.Join(drivers, "libcuda.so.1")))
+	t.Setenv("LD_LIBRARY_PATH", drivers)
+}
+
+// stripesConfig is what init writes, shortened.
+func stripesConfig(t *testing.T, guideSteps, images int) string {
+	config := filepath.Join(t.TempDir(), "run.yaml")
+	succeed(t, "init", stripes(t), "--public", "--epsilon", "50", "--base", stripesBase(t), "--out", config)
+	text := string(read(t, config))
+	for _, edit := range [][2]string{
+		{`(?m)^guide: {}`, fmt.Sprintf("guide: {steps: %d}", guideSteps)},
+		{`(?m)^finetune: {}`, "finetune: {batch: 12, steps: 3}\nevaluate: {epochs: 1, baselines: false}"},
+		{`(?m)^sample: {images: \d+`, fmt.Sprintf("sample: {images: %d", images)},
+	} {
+		pattern := regexp.MustCompile(edit[0])
+		if !pattern.MatchString(text) {
+			t.Fatalf("the config has no %s:\n%s", pattern, text)
+		}
+		text = pattern.ReplaceAllString(text, edit[1])
+	}
+	check(t, os.WriteFile(config, []byte(text), 0o600))
+	return config
 }
 
 func check(t *testing.T, err error) {

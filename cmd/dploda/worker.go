@@ -80,7 +80,7 @@ func serveProcess(cmd *cobra.Command) error {
 	if err := tasks.Serve(cmd.Context(), cmd.InOrStdin()); err != nil {
 		// The run that started it writes its last words into a log: they are not
 		// for the owner alone.
-		return errors.New(err.Error())
+		return supervised{errors.New(err.Error())}
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/replica/peer"
 	"github.com/dploda/dploda/internal/system/clock"
 	"github.com/dploda/dploda/internal/system/disk"
+	"github.com/dploda/dploda/worker"
 )
 
 // MachineOptions say how a machine serves the cluster that its folder belongs to.
@@ -38,7 +40,8 @@ type MachineOptions struct {
 const workerSuffix = "-worker"
 
 // ServeMachine runs a worker, a coordinator or both, as the folder's identity allows, until ctx
-// ends. A coordinator outlives the worker beside it: a failed GPU must not cost a replica.
+// ends. A coordinator outlives the worker beside it: a failed GPU must not cost a replica. Only where the
+// machine has other GPUs do both end in order, for the caller to restart the process on those.
 func ServeMachine(ctx context.Context, o MachineOptions) error {
 	id, err := certs.Load(o.Folder.node())
 	if err != nil {
@@ -66,8 +69,8 @@ func ServeMachine(ctx context.Context, o MachineOptions) error {
 
 	var group sync.WaitGroup
 	defer group.Wait()
-	ctx, end := context.WithCancel(ctx)
-	defer end()
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
 	answers := make(chan struct{})
 	group.Go(func() { o.keepCoordinators(ctx, id, reachable, known, answers) })
 	if id.Role != certs.Coordinator {
@@ -85,11 +88,13 @@ func ServeMachine(ctx context.Context, o MachineOptions) error {
 		if o.NoWorker {
 			return
 		}
-		worker, err := certs.IssueWorker(o.Folder.node(), id.Name+workerSuffix)
+		own, err := certs.IssueWorker(o.Folder.node(), id.Name+workerSuffix)
 		if err == nil {
-			err = o.serveWorker(ctx, worker, reachable)
+			err = o.serveWorker(ctx, own, reachable)
 		}
-		if err != nil {
+		if errors.Is(err, worker.ErrDevice) && choice.Process().MayRestart() {
+			end(err)
+		} else if err != nil {
 			o.Log.Error("this machine's worker has ended; its coordinator goes on, and a restart brings the worker back", "cause", err)
 		}
 	})

@@ -92,6 +92,7 @@ func (f *sampling) draw(ctx context.Context, g *sampler.Generator, obs watch.Obs
 	if gaps == nil {
 		return 0, nil
 	}
+	g.Device = parts.Fit(g.Device, g, f.parts.Lanes(gaps))
 	d, err := g.Compile()
 	if err != nil {
 		return 0, err

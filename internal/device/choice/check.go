@@ -1,13 +1,17 @@
 package choice
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/internal/system/safeguard"
 )
 
 // checkTolerance is far above what 16 bits round away in a network of five layers, and
@@ -17,15 +21,37 @@ const checkTolerance = 0.05
 // checkExamples are those of the self-check, in the first lanes, if there are as many.
 const checkExamples = 4
 
-// Check takes one step of a small network on a GPU, twice, and compares it with the
-// processor's. It then checks the kernels that clip, exactly. A GPU that was lost since it was opened fails it. There is nothing to
+// Check takes one step of a small network on each GPU, twice, and compares it with the processor's. It then
+// checks exactly what the sensitivity rests on. A GPU that was lost since it was opened fails it. There is nothing to
 // check about the processor.
-func (d *Device) Check() error {
-	if !d.Beside() {
+func (d *Device) Check() error { return cmp.Or(append(d.checkEach(), nil)...) }
+
+// checkTime is far above what the self-check takes beside other work, and ends the wait for a GPU that hangs.
+const checkTime = 2 * time.Minute
+
+func (d *Device) checkEach() []error {
+	failures := make([]error, len(d.cards))
+	var all sync.WaitGroup
+	for i, c := range d.cards {
+		all.Go(func() { failures[i] = c.check() })
+	}
+	all.Wait()
+	return failures
+}
+
+func (c card) check() (err error) {
+	if simulated {
 		return nil
 	}
-	if err := check(d.Device); err != nil {
-		return fmt.Errorf("%s fails its self-check: %w", d.name, err)
+	done := make(chan error, 1)
+	go func() { done <- safeguard.Contain(func() error { return check(c.device) }) }()
+	select {
+	case err = <-done:
+	case <-time.After(checkTime):
+		err = fmt.Errorf("it has not answered after %v", checkTime)
+	}
+	if err != nil {
+		return fmt.Errorf("%s fails its self-check: %w", describe(c), err)
 	}
 	return nil
 }
@@ -49,8 +75,41 @@ func check(d device.Device) error {
 	case !slices.Equal(got, again):
 		return errors.New("the same step gives other bits the second time")
 	}
+	// Work is fitted to fewer lanes, and which card or worker gets an example must not change its bits either.
+	first := got[:len(got)/examples]
+	if err := cmp.Or(checkLastLane(d, first), checkLastLane(device.Fit(d, 1), first)); err != nil {
+		return err
+	}
 	return checkClipping(d, examples)
 }
+
+// checkLastLane moves the first example to the last lane, and fills all others with NaN. The sensitivity rests on
+// its gradient and its integers keeping their bits, and on the others adding nothing.
+func checkLastLane(d device.Device, want []float32) error {
+	last := d.Lanes() - 1
+	return afterStep(d, d.Lanes(), func(lane, input int, values []float32) {
+		if lane == last {
+			sound(0, input, values)
+			return
+		}
+		for i := range values {
+			values[i] = float32(math.NaN())
+		}
+	}, func(s device.Stream, gradients [][]float32) error {
+		if !slices.EqualFunc(gradients[last], want, func(a, b float32) bool { return math.Float32bits(a) == math.Float32bits(b) }) {
+			return errors.New("an example has other bits in the last lane, beside examples that are NaN")
+		}
+		scale, err := checkNorms(s, gradients, d.Lanes())
+		if err != nil {
+			return err
+		}
+		_, limit := rounded(want, scale[last])
+		return checkSum(s, gradients, scale, limit)
+	})
+}
+
+// sound fills each lane with the example of its number.
+func sound(lane, input int, values []float32) { copy(values, wave(len(values), 10*lane+input, 1)) }
 
 // near compares vectors by the norm of their difference. No number is near anything.
 func near(got, want []float32) bool {
@@ -64,7 +123,7 @@ func near(got, want []float32) bool {
 
 // takeStep returns the gradients of so many examples, one after another.
 func takeStep(d device.Device, examples int) (all []float32, err error) {
-	err = afterStep(d, examples, -1, func(_ device.Stream, gradients [][]float32) error {
+	err = afterStep(d, examples, sound, func(_ device.Stream, gradients [][]float32) error {
 		all = slices.Concat(gradients...)
 		return nil
 	})
@@ -72,8 +131,8 @@ func takeStep(d device.Device, examples int) (all []float32, err error) {
 }
 
 // afterStep runs the check's network on so many examples, and calls use with the stream and their
-// gradients. The lane poisoned, if there is such a one, gets a NaN among its inputs.
-func afterStep(d device.Device, examples, poisoned int, use func(s device.Stream, gradients [][]float32) error) error {
+// gradients. fill makes the inputs.
+func afterStep(d device.Device, examples int, fill func(lane, input int, values []float32), use func(s device.Stream, gradients [][]float32) error) error {
 	list, err := checkList()
 	if err != nil {
 		return err
@@ -94,10 +153,8 @@ func afterStep(d device.Device, examples, poisoned int, use func(s device.Stream
 	}
 	for lane := range examples {
 		for i, in := range list.Inputs {
-			values := wave(list.Shapes[in.Value].Len(), 10*lane+i, 1)
-			if lane == poisoned {
-				values[0] = float32(math.NaN())
-			}
+			values := make([]float32, list.Shapes[in.Value].Len())
+			fill(lane, i, values)
 			if err := s.SetInput(in.Name, lane, values); err != nil {
 				return err
 			}

@@ -15,7 +15,12 @@ const checkNorm = 1 << 20
 // device's own gradients: once with all lanes sound, and once with a NaN in the last.
 func checkClipping(d device.Device, examples int) error {
 	for _, poisoned := range []int{-1, examples - 1} {
-		err := afterStep(d, examples, poisoned, func(s device.Stream, gradients [][]float32) error {
+		fill := func(lane, input int, values []float32) {
+			if sound(lane, input, values); lane == poisoned {
+				values[0] = float32(math.NaN())
+			}
+		}
+		err := afterStep(d, examples, fill, func(s device.Stream, gradients [][]float32) error {
 			scale, err := checkNorms(s, gradients, d.Lanes())
 			if err != nil {
 				return err

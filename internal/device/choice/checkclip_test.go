@@ -2,6 +2,7 @@ package choice
 
 import (
 	"math"
+	"strings"
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
@@ -21,7 +22,8 @@ type faultyExecutable struct {
 
 type faultyStream struct {
 	device.Stream
-	fault string
+	fault  string
+	before *float32
 }
 
 func (f faulty) Compile(l *device.OpList) (device.Executable, error) {
@@ -31,7 +33,21 @@ func (f faulty) Compile(l *device.OpList) (device.Executable, error) {
 
 func (e faultyExecutable) NewStream() (device.Stream, error) {
 	s, err := e.Executable.NewStream()
-	return faultyStream{s, e.fault}, err
+	return faultyStream{s, e.fault, new(float32)}, err
+}
+
+func (s faultyStream) SetInput(name string, lane int, data []float32) error {
+	last := cpu.New().Lanes() - 1
+	if s.fault == "the last lane rounds differently" && lane == last {
+		data[0] = math.Nextafter32(data[0], 2)
+	}
+	if s.fault == "a lane reads the one before" && lane == last-1 && name == "image" {
+		*s.before = data[0]
+	}
+	if s.fault == "a lane reads the one before" && lane == last && name == "image" {
+		data[0] += 0 * *s.before
+	}
+	return s.Stream.SetInput(name, lane, data)
 }
 
 func (s faultyStream) SquaredNorms(dst []float64) error {
@@ -70,5 +86,13 @@ func TestTheCheckFindsFaultyClipping(t *testing.T) {
 	}
 	if check(faulty{cpu.New(), "no limit"}) == nil {
 		t.Error("the self-check does not check the clipping")
+	}
+}
+
+func TestTheCheckFindsLanesThatDiffer(t *testing.T) {
+	for _, fault := range []string{"the last lane rounds differently", "a lane reads the one before"} {
+		if err := check(faulty{cpu.New(), fault}); err == nil || !strings.Contains(err.Error(), "other bits in the last lane") {
+			t.Errorf("%s: %v", fault, err)
+		}
 	}
 }

@@ -5,8 +5,10 @@ import (
 	"cmp"
 	"fmt"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
@@ -15,7 +17,9 @@ import (
 // Choice is what --device says. The zero value is "auto".
 type Choice struct {
 	name      string // "", cpu, cpu-bf16, cpu-i16, a device type, or cuda
-	gpu       int
+	gpus      string // their numbers, with commas; "": all
+	remaining string // after a restart, the UUIDs of the GPUs that take their place
+	restarts  int
 	batch     int    // examples of a micro-batch
 	precision string // of products; "": the fastest that passes the self-check
 }
@@ -31,7 +35,7 @@ const (
 )
 
 // Parse reads "auto", "cpu", "cpu-bf16", "cpu-i16", a processor's kind such as "cpu-f32-4", "cuda", "cuda:1"
-// or "cuda:1,batch=512,precision=f32". The text "" is "auto". Its errors are one clause that follows the text.
+// or "cuda:0,1,batch=512,precision=f32". The text "" is "auto". Its errors are one clause that follows the text.
 func Parse(text string) (Choice, error) {
 	first, rest, options := strings.Cut(text, ",")
 	name, ordinal, numbered := strings.Cut(first, ":")
@@ -45,20 +49,30 @@ func Parse(text string) (Choice, error) {
 		}
 		return Choice{name: name}, nil
 	case name != "cuda":
-		return Choice{}, fmt.Errorf("choose auto, cpu, cpu-bf16, cpu-i16, a device type such as cpu-f32-4, cuda, or one of several GPUs as cuda:0, cuda:1 and so on")
+		return Choice{}, fmt.Errorf("choose auto, cpu, cpu-bf16, cpu-i16, a device type such as cpu-f32-4, cuda for all GPUs, or some of them as in cuda:0,1")
 	}
 	c := Choice{name: "cuda", batch: defaultBatch}
+	var words, numbers []string
+	if options {
+		words = strings.Split(rest, ",")
+	}
 	if numbered {
-		var err error
-		if c.gpu, err = strconv.Atoi(ordinal); err != nil || strconv.Itoa(c.gpu) != ordinal || c.gpu < 0 {
-			return Choice{}, fmt.Errorf("%q is no GPU's number; they count from 0, as in cuda:0", ordinal)
+		numbers = []string{ordinal}
+		for len(words) > 0 && words[0] != "" && !unicode.IsLetter(rune(words[0][0])) {
+			numbers, words = append(numbers, words[0]), words[1:]
 		}
 	}
-	if !options {
-		return c, nil
+	for i, number := range numbers {
+		if n, err := strconv.Atoi(number); err != nil || strconv.Itoa(n) != number || n < 0 {
+			return Choice{}, fmt.Errorf("%q is no GPU's number; they count from 0, as in cuda:0", number)
+		}
+		if slices.Contains(numbers[:i], number) {
+			return Choice{}, fmt.Errorf("GPU %s is given twice", number)
+		}
 	}
+	c.gpus = strings.Join(numbers, ",")
 	seen := map[string]bool{}
-	for option := range strings.SplitSeq(rest, ",") {
+	for _, option := range words {
 		key, value, _ := strings.Cut(option, "=")
 		if seen[key] {
 			return Choice{}, fmt.Errorf("%s is given twice", key)
@@ -88,7 +102,7 @@ func (c Choice) String() string {
 	if c.name != "cuda" {
 		return cmp.Or(c.name, "auto")
 	}
-	text := fmt.Sprintf("cuda:%d,batch=%d", c.gpu, c.batch)
+	text := fmt.Sprintf("%s,batch=%d", strings.TrimSuffix("cuda:"+c.gpus, ":"), c.batch)
 	if c.precision != "" {
 		text += ",precision=" + c.precision
 	}
@@ -102,9 +116,11 @@ type Device struct {
 	Choice Choice
 	// Why says, after a choice of auto in a binary that could use a GPU, why it is the
 	// processor.
-	Why     string
-	name    string   // of the processor's kernels or the GPU
-	uuid    string   // of the GPU
+	Why string
+	// Idle says, for each chosen GPU that is left out, why.
+	Idle    []string
+	name    string // of the processor's kernels or the GPUs
+	cards   []card
 	allowed []string // kinds of the processor that the person's choice leaves, the fastest first
 }
 
@@ -123,26 +139,20 @@ func (d *Device) String() string {
 	return fmt.Sprintf("device %s (%s), %d cores", d.Kind(), d.name, runtime.NumCPU())
 }
 
-// Open opens what was chosen. "auto" is the first GPU, if this binary can use one and
-// it computes rightly, and else the processor in float32.
-func (c Choice) Open() (*Device, error) { return c.open(opener(c, "")) }
+// Open opens what was chosen. "auto" is the GPUs, if this binary can use one that
+// computes rightly, and else the processor in float32.
+func (c Choice) Open() (*Device, error) { return c.open(machineGPUs("")) }
 
-// openedGPU is a GPU's device, and what the driver calls the GPU.
-type openedGPU struct {
-	device.Device
-	name, uuid string
-}
-
-// open is Open with the way to a GPU.
-func (c Choice) open(gpu func(Choice) (openedGPU, error)) (*Device, error) {
+// open is Open with the way to the GPUs.
+func (c Choice) open(machine gpus) (*Device, error) {
 	if c.name != "" && c.name != "cuda" {
 		return c.processor(cpu.Kinds())
 	}
 	chosen := c
 	if c.name == "" {
-		chosen = Choice{name: "cuda", batch: defaultBatch}
+		chosen.name, chosen.batch = "cuda", defaultBatch
 	}
-	d, err := chosen.checked(gpu)
+	d, err := chosen.openCards(machine)
 	if err == nil {
 		d.allowed = c.allowed(cpu.Kinds())
 		return d, nil
@@ -155,32 +165,4 @@ func (c Choice) open(gpu func(Choice) (openedGPU, error)) (*Device, error) {
 		d.Why = err.Error()
 	}
 	return d, nil
-}
-
-// checked opens a GPU that passes the self-check. Where no precision was named and the matrix
-// units are missing or fail, it does without them.
-func (c Choice) checked(gpu func(Choice) (openedGPU, error)) (*Device, error) {
-	if c.precision != "" {
-		found, err := gpu(c)
-		if err != nil {
-			return nil, err
-		}
-		d := &Device{Device: found.Device, Choice: c, name: fmt.Sprintf("GPU %d, %s", c.gpu, found.name), uuid: found.uuid}
-		return d, d.Check()
-	}
-	c.precision = defaultPrecision
-	d, fast := c.checked(gpu)
-	if fast == nil {
-		return d, nil
-	}
-	c.precision = fallbackPrecision
-	d, err := c.checked(gpu)
-	switch {
-	case err == nil:
-		d.name += "; not in " + defaultPrecision + ": " + fast.Error()
-		return d, nil
-	case err.Error() == fast.Error():
-		return nil, err
-	}
-	return nil, fmt.Errorf("%w; in %s: %w", fast, fallbackPrecision, err)
 }

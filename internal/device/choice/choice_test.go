@@ -3,20 +3,27 @@ package choice
 import (
 	"errors"
 	"math"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/internal/device/cuda/driver"
 )
 
 func TestParse(t *testing.T) {
 	for text, want := range map[string]string{
 		"": "auto", "auto": "auto", "cpu": "cpu", "cpu-bf16": "cpu-bf16", "cpu-f32-2": "cpu-f32-2", "cpu-bf16-amx-1": "cpu-bf16-amx-1",
-		"cuda":                            "cuda:0,batch=256",
+		"cuda":                            "cuda,batch=256",
+		"cuda:2,0,batch=8":                "cuda:2,0,batch=8",
+		"cuda:0,1":                        "cuda:0,1,batch=256",
+		"cuda:0,0":                        "!GPU 0 is given twice",
+		"cuda:0,-1":                       "!\"-1\" is no GPU's number",
+		"cuda,1":                          "!there is no option \"1\"",
 		"cuda:3":                          "cuda:3,batch=256",
-		"cuda,batch=512":                  "cuda:0,batch=512",
-		"cuda,precision=f32-simt":         "cuda:0,batch=256,precision=f32-simt",
+		"cuda,batch=512":                  "cuda,batch=512",
+		"cuda,precision=f32-simt":         "cuda,batch=256,precision=f32-simt",
 		"cuda:1,precision=f32,batch=4096": "cuda:1,batch=4096,precision=f32",
 		"cuda:0,batch=256,precision=bf16": "cuda:0,batch=256,precision=bf16",
 		"cuda:01":                         "!\"01\" is no GPU's number",
@@ -103,6 +110,31 @@ func (s fakeStream) Gradient(lane int, dst []float32) error {
 	return err
 }
 
+// otherWeights computes a little differently from the processor, as 16 bits do.
+type otherWeights struct{ device.Device }
+
+type roundingExecutable struct{ device.Executable }
+
+func (d otherWeights) Compile(l *device.OpList) (device.Executable, error) {
+	exe, err := d.Device.Compile(l)
+	return roundingExecutable{exe}, err
+}
+
+func (e roundingExecutable) SetParam(name string, values []float32) error {
+	values[0] *= 1.01
+	return e.Executable.SetParam(name, values)
+}
+
+// fakeGPUs are so many of one architecture.
+func fakeGPUs(n int, open func(Choice, int) (device.Device, error)) gpus {
+	return gpus{open: open, list: func() (all []driver.GPU, _ error) {
+		for i := range n {
+			all = append(all, driver.GPU{Ordinal: i, Name: "Fake 100", UUID: "u" + strconv.Itoa(i), Major: 9, Multiprocessors: 100})
+		}
+		return all, nil
+	}}
+}
+
 // TestOpen: what was named is opened or refused, and auto falls back on the processor
 // where GPUs are missing, compute wrongly, or differ from run to run.
 func TestOpen(t *testing.T) {
@@ -112,16 +144,13 @@ func TestOpen(t *testing.T) {
 	}
 	sound := func(int, []float32) {}
 	for name, c := range map[string]struct {
-		spoil func(run int, gradient []float32)
-		err   error
-		wrong string // in the error of an explicit choice; empty: it is taken
+		spoil  func(run int, gradient []float32)
+		rounds bool
+		err    error
+		wrong  string // in the error of an explicit choice; empty: it is taken
 	}{
-		"sound": {spoil: sound},
-		"rounding": {spoil: func(run int, g []float32) {
-			if run <= 2 { // the later runs hold the gradients against their own norms and sums
-				g[0] *= 1.01
-			}
-		}},
+		"sound":     {spoil: sound},
+		"rounding":  {spoil: sound, rounds: true},
 		"absent":    {spoil: sound, err: errors.New("no driver"), wrong: "no driver"},
 		"wrong":     {spoil: func(_ int, g []float32) { clear(g[len(g)/2:]) }, wrong: "something else than the processor"},
 		"unsteady":  {spoil: func(run int, g []float32) { g[0] *= 1 + float32(run)/1e5 }, wrong: "other bits the second time"},
@@ -129,10 +158,15 @@ func TestOpen(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			asked := ""
-			gpu := func(choice Choice) (openedGPU, error) {
-				asked = choice.String()
-				return openedGPU{Device: newFake(c.spoil), name: "Fake 100"}, c.err
-			}
+			gpu := fakeGPUs(2, func(choice Choice, ordinal int) (device.Device, error) {
+				if ordinal == 1 {
+					asked = choice.String()
+				}
+				if c.rounds {
+					return otherWeights{cpu.New()}, nil
+				}
+				return newFake(c.spoil), c.err
+			})
 			d, err := explicit.open(gpu)
 			switch {
 			case asked != explicit.String():
@@ -145,10 +179,10 @@ func TestOpen(t *testing.T) {
 			if d, err = (Choice{}).open(gpu); err != nil {
 				t.Fatal(err)
 			}
-			if !strings.HasPrefix(asked, "cuda:0,batch=256,") || (d.Choice.String() == "cpu") != (c.wrong != "") {
+			if !strings.HasPrefix(asked, "cuda,batch=256,") || (d.Choice.String() == "cpu") != (c.wrong != "") {
 				t.Errorf("auto is %s after asking for %s", d.Choice, asked)
 			}
-			if d, err = (Choice{name: "cpu"}).open(nil); err != nil || d.Kind() != cpu.New().Kind() || d.Check() != nil {
+			if d, err = (Choice{name: "cpu"}).open(gpus{}); err != nil || d.Kind() != cpu.New().Kind() || d.Check() != nil {
 				t.Errorf("%v, %v", d, err)
 			}
 		})
@@ -157,13 +191,13 @@ func TestOpen(t *testing.T) {
 
 // TestFallback: matrix units that fail the self-check are done without, unless a person asked for them.
 func TestFallback(t *testing.T) {
-	gpu := func(c Choice) (openedGPU, error) {
-		return openedGPU{Device: newFake(func(_ int, g []float32) {
+	gpu := fakeGPUs(1, func(c Choice, _ int) (device.Device, error) {
+		return newFake(func(_ int, g []float32) {
 			if c.precision != fallbackPrecision {
 				clear(g)
 			}
-		})}, nil
-	}
+		}), nil
+	})
 	for _, c := range []Choice{{}, {name: "cuda", batch: defaultBatch}} {
 		d, err := c.open(gpu)
 		if err != nil || d.Choice.String() != "cuda:0,batch=256,precision=f32-simt" || !strings.Contains(d.String(), "fails its self-check") {

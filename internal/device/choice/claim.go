@@ -15,11 +15,20 @@ import (
 // runtimeVariable is the folder of the locks that keep two workers off one GPU.
 const runtimeVariable = "XDG_RUNTIME_DIR"
 
-// Claim makes this process the one worker of its GPU on this machine, until it ends: two
+// Claim makes this process the one worker of its GPUs on this machine, until it ends: two
 // compute no faster than one, and take twice the memory. Processors are for all.
 func (d *Device) Claim() error {
-	if !d.Beside() {
-		return nil
+	for _, c := range d.cards {
+		if err := c.claim(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c card) claim() error {
+	if c.Simulated {
+		return errors.New("a simulated GPU computes nothing, and serves no cluster")
 	}
 	// Compute nodes inherit folders from the login node that they do not have. The lock only
 	// saves memory, so a worker that can take it nowhere starts without.
@@ -27,11 +36,11 @@ func (d *Device) Claim() error {
 		if folder == "" {
 			continue
 		}
-		switch err := lock(filepath.Join(folder, "dploda-gpu-"+d.uuid+".lock")); {
+		switch err := lock(filepath.Join(folder, "dploda-gpu-"+c.UUID+".lock")); {
 		case err == nil:
 			return nil
 		case errors.Is(err, unix.EWOULDBLOCK):
-			return fmt.Errorf("another worker of this machine computes on GPU %d already: give this one another with --device cuda:N, or --device cpu", d.Choice.gpu)
+			return fmt.Errorf("another worker of this machine computes on GPU %d already: give each its own with --device cuda:N, or this one --device cpu", c.Ordinal)
 		}
 	}
 	return nil

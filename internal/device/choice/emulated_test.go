@@ -18,7 +18,7 @@ func TestTheDeviceOfAGPUPassesTheCheck(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, o := range []cuda.Options{{Precision: cuda.BFloat16, Lanes: 8}, {Precision: cuda.Float32, Lanes: 8}, {Precision: cuda.BFloat16, Lanes: 1}} {
+	for _, o := range []cuda.Options{{Precision: cuda.BFloat16, Lanes: 16}, {Precision: cuda.Float32, Lanes: 8}, {Precision: cuda.BFloat16, Lanes: 1}} {
 		d, err := cuda.New(table, o)
 		if err != nil {
 			t.Fatal(err)
@@ -32,12 +32,9 @@ func TestTheDeviceOfAGPUPassesTheCheck(t *testing.T) {
 // TestAT4IsTaken without an option, as a kind of its own.
 func TestAT4IsTaken(t *testing.T) {
 	t.Setenv("DPLODA_EMULATION_CAPABILITY", "75")
-	table, err := driver.Open(emulation.Library(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	d, err := Choice{name: "cuda", batch: 2}.open(func(c Choice) (openedGPU, error) { return openOn(table, c) })
-	if err != nil || d.Kind() != "cuda-sm75-f32-simt-2" || d.uuid == "" {
+	c := Choice{name: "cuda", batch: 2}
+	d, err := c.open(machineGPUs(emulation.Library(t)))
+	if err != nil || d.Kind() != "cuda-sm75-f32-simt-2" || d.cards[0].UUID == "" {
 		t.Errorf("%v, %v", d, err)
 	}
 }
@@ -47,7 +44,7 @@ func TestAFaultInTheSelfCheckLeavesTheFallback(t *testing.T) {
 	c := Choice{name: "cuda", batch: 2}
 	for faulty, want := range map[string]string{"": "cuda-sm90a-bf16-2", "_bf16": "cuda-sm90-f32-simt-2"} {
 		t.Setenv("DPLODA_EMULATION_FAULTY", faulty)
-		d, err := c.open(opener(c, emulation.Library(t)))
+		d, err := c.open(machineGPUs(emulation.Library(t)))
 		if err != nil || d.Kind() != want || strings.Contains(d.String(), "CUDA_ERROR_LAUNCH_FAILED") != (faulty != "") {
 			t.Errorf("with faults in %q: %v, %v", faulty, d, err)
 		}

@@ -107,7 +107,7 @@ func (c Choice) processor(offered []string) (*Device, error) {
 	if c.name == "" {
 		c.name = "cpu" // another process is not to look for a GPU
 	}
-	return &Device{Device: dev, Choice: c, name: kernel.Level(), allowed: kinds}, nil
+	return &Device{Device: dev, Choice: Choice{name: c.name}, name: kernel.Level(), allowed: kinds}, nil
 }
 
 // Kinds are those that a cluster's worker offers, the fastest first. It offers int16 only if that was

@@ -71,9 +71,7 @@ func (n *notes) Note(text string) { *n = append(*n, text) }
 func TestWorkKeepsItsKind(t *testing.T) {
 	const old, gpuKind = "cpu-f32-2", "cuda-sm90-bf16-26"
 	newest := cpu.New().Kind()
-	gpu := func(Choice) (openedGPU, error) {
-		return openedGPU{Device: renamed{cpu.New(), gpuKind}, name: "Fake 100"}, nil
-	}
+	gpu := fakeGPUs(1, func(Choice, int) (device.Device, error) { return renamed{cpu.New(), gpuKind}, nil })
 	defer Use(Process())
 	for _, c := range []struct {
 		text, began, want string

@@ -1,4 +1,4 @@
-//go:build cuda
+//go:build cuda || simulated
 
 package choice
 
@@ -8,14 +8,15 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/dploda/dploda/internal/device/cuda/driver"
 )
 
-// A fault within a kernel leaves a process without its GPU for good. So a precision that has a
-// fallback takes the self-check in a process of its own first.
+// A fault within a kernel leaves a process without its GPUs for good. So a GPU beside others, and a
+// precision that has a fallback, take the self-check in a process of its own first.
 
 // trialArgument, a driver and a choice make any program with this package that process.
 const trialArgument = "--gpu-self-check"
@@ -39,17 +40,14 @@ func trial(library, choice string) error {
 	if err != nil {
 		return err
 	}
-	t, err := driver.Open(library)
-	if err != nil {
-		return err
-	}
-	_, err = c.checked(func(c Choice) (openedGPU, error) { return openOn(t, c) })
+	_, err = c.open(machineGPUs(library))
 	return err
 }
 
-// tryApart returns why a choice fails in another process. Where none can be started it returns nil,
+// tryApart returns why a choice fails on a GPU in another process. Where none can be started it returns nil,
 // and this process takes the risk.
-func tryApart(t *driver.Table, c Choice) error {
+func tryApart(t *driver.Table, c Choice, ordinal int) error {
+	c.gpus = strconv.Itoa(ordinal)
 	program, err := os.Executable()
 	if err != nil {
 		return nil
@@ -63,9 +61,9 @@ func tryApart(t *driver.Table, c Choice) error {
 	case !errors.As(err, new(*exec.ExitError)):
 		return nil
 	case ctx.Err() != nil:
-		return fmt.Errorf("the self-check of GPU %d has not ended after %v", c.gpu, trialTime)
+		return fmt.Errorf("the self-check of GPU %d has not ended after %v", ordinal, trialTime)
 	case why != "":
 		return errors.New(why)
 	}
-	return fmt.Errorf("the self-check of GPU %d crashes (%w)", c.gpu, err)
+	return fmt.Errorf("the self-check of GPU %d crashes (%w)", ordinal, err)
 }

@@ -1,8 +1,9 @@
-//go:build cuda
+//go:build cuda || simulated
 
 package choice
 
 import (
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cuda"
 	"github.com/dploda/dploda/internal/device/cuda/driver"
 )
@@ -10,28 +11,29 @@ import (
 // canUseGPU says that a missing GPU is worth a word.
 const canUseGPU = true
 
-// opener is the way to the GPU of a person's choice, by a driver's library; "" looks for that.
-func opener(chosen Choice, library string) func(Choice) (openedGPU, error) {
-	return func(c Choice) (openedGPU, error) {
-		t, err := driver.Open(library)
-		if err == nil && chosen.precision == "" && c.precision != fallbackPrecision {
-			err = tryApart(t, c)
-		}
-		if err != nil {
-			return openedGPU{}, err
-		}
-		return openOn(t, c)
+// machineGPUs is the way to the GPUs, by a driver's library; "" looks for that.
+func machineGPUs(library string) gpus {
+	return gpus{
+		list: func() ([]driver.GPU, error) {
+			t, err := openDriver(library)
+			if err != nil {
+				return nil, err
+			}
+			return t.GPUs()
+		},
+		open: func(c Choice, ordinal int) (device.Device, error) {
+			t, err := openDriver(library)
+			if err != nil {
+				return nil, err
+			}
+			return cuda.New(t, cuda.Options{GPU: ordinal, Precision: cuda.Precision(c.precision), Lanes: c.batch})
+		},
+		try: func(c Choice, ordinal int) error {
+			t, err := openDriver(library)
+			if err != nil || simulated {
+				return err
+			}
+			return tryApart(t, c, ordinal)
+		},
 	}
-}
-
-func openOn(t *driver.Table, c Choice) (openedGPU, error) {
-	d, err := cuda.New(t, cuda.Options{GPU: c.gpu, Precision: cuda.Precision(c.precision), Lanes: c.batch})
-	if err != nil {
-		return openedGPU{}, err
-	}
-	all, err := t.GPUs()
-	if err != nil {
-		return openedGPU{}, err
-	}
-	return openedGPU{d, all[c.gpu].Name, all[c.gpu].UUID}, nil
 }

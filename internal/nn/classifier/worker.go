@@ -119,11 +119,12 @@ func (w *Worker) train(ctx context.Context, p *piece) ([]state, error) {
 		threads = max(threads, w.SerialThreads)
 	}
 	dev := device.Fit(w.Device, p.Batch)
+	cards := device.Cards(dev) // a replica's optimizer lies on one
 	steppers := make([]*stepper, min(len(p.Shards), w.Device.Streams(threads)))
 	for slot := range steppers {
 		key := stepperKey{p.Spec, dev.Lanes(), max(1, threads/len(steppers)), slot}
 		if w.steppers[key] == nil {
-			s, err := newStepper(dev, p.Spec, key.threads)
+			s, err := newStepper(cards[slot%len(cards)], p.Spec, key.threads)
 			if err != nil {
 				return nil, err
 			}

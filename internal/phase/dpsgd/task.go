@@ -18,13 +18,17 @@ import (
 type Task struct {
 	*task.Gradient
 	compile func() error
+	fitted  func() device.Device
+	workers int     // that share a step
 	speed   float64 // when it was last dropped
 }
 
 // NewTask compiles a list. setup loads the weights and says how examples are fed.
 func NewTask(spec *config.RunSpec, m plan.Mechanism, w *phase.Worker, build func() (*device.OpList, error), setup func(*task.Gradient, *device.OpList) error) (*Task, error) {
-	t, dev := new(Task), fitted(w.Device, spec)
+	t := &Task{workers: spec.Workers.Count}
+	t.fitted = func() device.Device { return Fitted(w.Device, spec, t.workers, w.Threads) }
 	t.compile = func() error {
+		dev := t.fitted()
 		list, err := build()
 		if err != nil {
 			return err
@@ -48,15 +52,24 @@ func NewTask(spec *config.RunSpec, m plan.Mechanism, w *phase.Worker, build func
 	return t, t.compile()
 }
 
-// fitted has lanes for a Poisson sample of three deviations above the nominal batch. A larger one
-// takes another group.
-func fitted(dev device.Device, spec *config.RunSpec) device.Device {
-	batch := spec.Finetune.Batch
-	return device.Fit(dev, max(batch+int(3*math.Sqrt(float64(batch))), spec.Workers.MicroBatch))
+// Fitted has lanes for a worker's share of a Poisson sample of three deviations above the nominal batch. A larger
+// one takes another group.
+func Fitted(dev device.Device, spec *config.RunSpec, workers, threads int) device.Device {
+	if spec.Workers.MicroBatch > 0 {
+		return device.Fit(dev, spec.Workers.MicroBatch)
+	}
+	batch, workers := spec.Finetune.Batch, max(1, workers)
+	return device.Spread(dev, (batch+int(3*math.Sqrt(float64(batch)))+workers-1)/workers, 1, threads)
 }
+
+// Divide implements worker.Divider. The next parameters bring the lanes for it.
+func (t *Task) Divide(workers int) { t.workers = workers }
 
 // SetParameters implements worker.Task.
 func (t *Task) SetParameters(state []byte) error {
+	if t.Gradient != nil && t.Lanes != t.fitted().Lanes() {
+		t.Drop()
+	}
 	if t.Gradient == nil {
 		if err := t.compile(); err != nil {
 			return err

@@ -9,7 +9,8 @@ const partTime = 30 * time.Second
 type Sizes struct {
 	unit   int // what fills the lanes of all streams
 	most   int
-	inTime int // what fits into partTime
+	inTime int  // what fits into partTime
+	fits   bool // see Fitting
 }
 
 // Sizes are for a device that computes on this many streams at once, each with a group of lanes. No
@@ -19,6 +20,23 @@ func (s *Images) Sizes(lanes, streams, mostImages int) Sizes {
 	z := Sizes{unit: streams * group, most: max(1, mostImages/s.CohortSize())}
 	if z.most > group {
 		z.most -= z.most % group // a group of lanes that is not full takes as long
+	}
+	return z
+}
+
+// Fitting is for a device that fits its lanes to a part, so that a smaller part takes less time.
+func (z Sizes) Fitting() Sizes {
+	z.fits = true
+	return z
+}
+
+// sharing divides so many cohorts among so many workers in equal units, if the device can fit its lanes to these.
+func (z Sizes) sharing(cohorts, workers int) Sizes {
+	if z.fits && cohorts > 0 {
+		round := min(z.unit, z.most) * workers
+		units := (cohorts + round - 1) / round * workers
+		z.unit = (cohorts + units - 1) / units
+		z.most -= z.most % z.unit
 	}
 	return z
 }
@@ -37,6 +55,9 @@ type Cutter struct {
 
 // NewCutter is for one device.
 func NewCutter(gaps []Span, sizes Sizes) *Cutter { return &Cutter{gaps, countCohorts(gaps), sizes} }
+
+// Lanes is how many lanes the cohorts of some spans take, which are drawn whole.
+func (s *Images) Lanes(spans []Span) int { return countCohorts(spans) * s.CohortSize() }
 
 func countCohorts(spans []Span) (n int) {
 	for _, s := range spans {

@@ -65,7 +65,7 @@ func (d *Dealer) Deal(workers map[string]string) (dealt []Dealt) {
 			d.hands[name] = h
 		}
 		if kind := workers[name]; h.sizes.unit == 0 || h.kind != kind {
-			h.kind, h.sizes, h.drawn, h.seconds = kind, d.sizes(kind), 0, 0
+			h.kind, h.sizes, h.drawn, h.seconds = kind, d.sizes(kind).sharing(d.cutter.left, len(names)), 0, 0
 		}
 		if fastest == nil || h.rate() > fastest.rate() {
 			fastest = h

@@ -210,3 +210,21 @@ func TestPartsRecordTheirKind(t *testing.T) {
 		t.Errorf("read back: %v", got)
 	}
 }
+
+// TestFewImagesOccupyAllGPUs, which fit their lanes to a part.
+func TestFewImagesOccupyAllGPUs(t *testing.T) {
+	store, err := Open(t.TempDir())
+	must(t, err)
+	set := &Images{Store: store, Size: 1, Cohorts: slices.Chunk(slices.Collect(sampler.Range(0, 2000)), 1)}
+	must(t, set.Scan(t.Context(), watch.Quiet{}))
+	workers, images := map[string]string{}, map[string]int{}
+	for i := range 8 {
+		workers[fmt.Sprint(i)] = "gpu"
+	}
+	for _, part := range set.Dealer(func(string) Sizes { return set.Sizes(256, 2, 5000).Fitting() }).Deal(workers) {
+		images[part.For] += part.To - part.From
+	}
+	if got := slices.Collect(maps.Values(images)); !slices.Equal(got, slices.Repeat([]int{250}, 8)) {
+		t.Errorf("eight workers get %v of 2,000 images", got)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/phase/sampler"
 )
 
@@ -55,6 +56,11 @@ func CohortLanes(g *sampler.Generator) int {
 		return s.CohortSize()
 	}
 	return 1
+}
+
+// Fit is the device on which a generator draws so many images at a time.
+func Fit(dev device.Device, g *sampler.Generator, images int) device.Device {
+	return device.Spread(dev, images, CohortLanes(g), g.Threads)
 }
 
 // DrawParts draws some parts at once, and stores them.

@@ -32,7 +32,6 @@ type Crew struct {
 	cancel  context.CancelFunc
 	group   sync.WaitGroup
 	logger  *slog.Logger
-	device  choice.Choice // of worker processes
 
 	mu     sync.Mutex
 	least  int                     // fewer workers than this cannot go on
@@ -57,8 +56,8 @@ type Options struct {
 	Need      int
 	Processes bool // each worker is a process of its own
 	Log       *slog.Logger
-	// Goroutine is a worker of this process.
-	Goroutine func(ctx context.Context, c *Crew, credentials bus.Credentials) error
+	// Goroutine is a worker of this process, on its part of the process's device.
+	Goroutine func(ctx context.Context, c *Crew, credentials bus.Credentials, dev *choice.Device) error
 }
 
 // Start starts the bus, the fleet and the workers: goroutines of this
@@ -67,7 +66,7 @@ type Options struct {
 // too many of them fail for good.
 func Start(ctx context.Context, o Options, broken context.CancelCauseFunc) (_ *Crew, err error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	c := &Crew{cancel: cancel, least: o.Need, alive: o.Count, broken: broken, logger: o.Log, device: choice.For(o.Kind).Choice}
+	c := &Crew{cancel: cancel, least: o.Need, alive: o.Count, broken: broken, logger: o.Log}
 	defer func() {
 		if err != nil {
 			c.Close()
@@ -95,7 +94,7 @@ func Start(ctx context.Context, o Options, broken context.CancelCauseFunc) (_ *C
 		if o.Processes {
 			start = processWorker
 		}
-		c.group.Go(func() { c.fail(start(ctx, c, credentials)) })
+		c.group.Go(func() { c.fail(start(ctx, c, credentials, choice.For(o.Kind).Part(i, o.Count))) })
 	}
 	return c, nil
 }
@@ -107,13 +106,13 @@ func OfCluster(provide func(term uint64) (fleet.Fleet, error)) *Crew {
 
 // processWorker keeps a worker process running until the run is over. The
 // credentials go through its standard input; its end tells it to leave.
-func processWorker(ctx context.Context, c *Crew, credentials bus.Credentials) error {
+func processWorker(ctx context.Context, c *Crew, credentials bus.Credentials, dev *choice.Device) error {
 	program, err := os.Executable()
 	if err != nil {
 		return err
 	}
 	for restart := 0; ; restart++ {
-		err := runProcess(ctx, program, c.device, credentials)
+		err := runProcess(ctx, program, dev.Choice, credentials)
 		if err == nil || ctx.Err() != nil {
 			return nil
 		}

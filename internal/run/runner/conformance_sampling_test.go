@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/data/tags"
+	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/run/crew"
@@ -68,7 +69,7 @@ func (s *subject) coordinate(t *testing.T, units population) (recorders []*recor
 	ctx, broken := context.WithCancelCause(t.Context())
 	defer broken(nil)
 	workers, err := crew.Start(ctx, crew.Options{Run: id, Kind: dev.Kind(), Job: []byte("{}"), Count: 1, Need: 1, Log: log,
-		Goroutine: func(ctx context.Context, c *crew.Crew, credentials bus.Credentials) error {
+		Goroutine: func(ctx context.Context, c *crew.Crew, credentials bus.Credentials, _ *choice.Device) error {
 			return worker.Run(ctx, worker.Options{
 				Connection: worker.InProcess(c.Server.Server, credentials), Kind: dev.Kind(), Logger: log,
 				NewTasks: func([]byte) (map[string]worker.Task, error) { return tasks, nil },

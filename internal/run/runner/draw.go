@@ -115,24 +115,23 @@ type drawing struct {
 	done      int
 }
 
-// mostPartImages bounds a part of single images; on a GPU two groups of lanes do, if these are more.
+// mostPartImages bounds a processor's part of single images.
 const mostPartImages = 256
 
-// gpuStreams is the number of streams of a GPU's worker, however many threads fill them.
+// gpuStreams is the number of streams of a GPU, however many threads fill them.
 const gpuStreams = 2
 
 // sizes returns those of the parts for a worker of some device type.
 func (d *drawing) sizes(kind string) parts.Sizes {
 	known, _ := choice.Lanes(kind)
-	lanes, threads := cmp.Or(known, d.workers.lanes), d.workers.threads
-	if choice.GPU(kind) {
-		threads = gpuStreams
+	lanes, most := cmp.Or(known, d.workers.lanes), wire.MaxPiece/4/(d.set.Size+4*d.set.LabelSize)
+	if choice.GPU(kind) { // a cluster's worker may have many, so its parts grow until they take long enough
+		return d.set.Sizes(lanes, gpuStreams*max(1, d.workers.cards), most).Fitting()
 	}
-	most := wire.MaxPiece / 4 / (d.set.Size + 4*d.set.LabelSize)
 	if d.set.CohortSize() == 1 {
-		most = min(most, max(mostPartImages, gpuStreams*lanes))
+		most = min(most, mostPartImages)
 	}
-	return d.set.Sizes(lanes, threads, most)
+	return d.set.Sizes(lanes, d.workers.threads, most)
 }
 
 // drawMissing has the workers draw the parts that the set lacks.

@@ -80,6 +80,7 @@ type narrator interface {
 // profile holds the plain values in which executors differ.
 type profile struct {
 	workerThreads int    // of a worker, by which its pieces are sized
+	workerCards   int    // its GPUs, likewise; 0 if that is not known
 	probeThreads  int    // whose memory this process must have
 	imageCopies   uint64 // how often the image files are on disk
 	beginAnew     string // how to begin another run

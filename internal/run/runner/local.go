@@ -65,7 +65,7 @@ func (l *local) finishing() bool { return l.opts.Finish != nil && l.opts.Finish(
 func (l *local) profile() profile {
 	threads := runplan.Threads(l.spec.Workers)
 	return profile{
-		workerThreads: threads, probeThreads: threads, imageCopies: 1, beginAnew: "begin a new run with another --out",
+		workerThreads: threads, workerCards: runplan.Cards(l.spec.Workers), probeThreads: threads, imageCopies: 1, beginAnew: "begin a new run with another --out",
 	}
 }
 
@@ -80,13 +80,13 @@ func (l *local) hire(ctx context.Context, p *prepared, broken context.CancelCaus
 		return nil, err
 	}
 	w, kind := p.Spec.Workers, p.dev.Kind()
-	factory := &tasks.Factory{Plan: p.Plan, Data: p.data, Latents: latents, Device: p.dev, Threads: runplan.Threads(w)}
-	inProcess := func(ctx context.Context, c *crew.Crew, credentials bus.Credentials) error {
+	inProcess := func(ctx context.Context, c *crew.Crew, credentials bus.Credentials, dev *choice.Device) error {
+		factory := &tasks.Factory{Plan: p.Plan, Data: p.data, Latents: latents, Device: dev.Device, Threads: runplan.Threads(w)}
 		ctx = phase.WithProgress(ctx, func(share float64) { p.obs.encoded(share, time.Now()) })
 		return worker.Run(ctx, worker.Options{
 			Connection: worker.InProcess(c.Server.Server, credentials),
 			NewTasks:   func([]byte) (map[string]worker.Task, error) { return factory.Tasks() },
-			Kind:       kind, Sound: choice.For(kind).Check, Homogeneous: true, Logger: p.log,
+			Kind:       kind, Sound: dev.Check, Homogeneous: true, Logger: p.log,
 		})
 	}
 	return crew.Start(ctx, crew.Options{

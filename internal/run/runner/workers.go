@@ -21,6 +21,7 @@ type workerPool struct {
 	hire    func(context.Context) (*crew.Crew, error)
 	home    []string // the device types that the work belongs on
 	threads int      // of a worker
+	cards   int      // its GPUs, if that is known
 	lanes   int      // of a device type that this program does not know
 	cancel  func()   // ends the context of newWorkerPool
 
@@ -35,6 +36,7 @@ func newWorkerPool(parent context.Context, p *prepared) (context.Context, *worke
 		hire:    func(ctx context.Context) (*crew.Crew, error) { return p.exec.hire(ctx, p, broken) },
 		home:    homeKinds(p.Spec, p.identity),
 		threads: p.exec.profile().workerThreads,
+		cards:   p.exec.profile().workerCards,
 		lanes:   p.dev.Lanes(),
 		cancel:  func() { broken(nil) },
 	}

@@ -27,11 +27,20 @@ func Threads(w config.Workers) int {
 	return max(1, runtime.NumCPU()/w.Count)
 }
 
-// Streams is how many micro-batches a worker of this process's device computes at once.
-func Streams(w config.Workers) int { return choice.Current().Streams(Threads(w)) }
+// workerDevice is that of the first worker on this machine.
+func workerDevice(w config.Workers) device.Device { return choice.Process().Part(0, w.Count).Device }
 
-// MicroBatch is how many examples a stream computes at once.
-func (r *Plan) MicroBatch() int { return cmp.Or(r.Spec.Workers.MicroBatch, choice.Current().Lanes()) }
+// Streams is how many micro-batches a worker of this process's device computes at once.
+func Streams(w config.Workers) int { return workerDevice(w).Streams(Threads(w)) }
+
+// Cards is how many GPUs a worker of this process's device has, or 1.
+func Cards(w config.Workers) int { return len(device.Cards(workerDevice(w))) }
+
+// MicroBatch is how many examples a stream of DP-SGD computes at once.
+func (r *Plan) MicroBatch() int {
+	w := r.Spec.Workers
+	return cmp.Or(w.MicroBatch, dpsgd.Fitted(workerDevice(w), r.Spec, w.Count, Threads(w)).Lanes())
+}
 
 // HostBytes is what a fine-tuning worker holds besides its device's memory: the
 // base, the trained weights with the sum that they came in and go out by, and

@@ -11,10 +11,10 @@ import (
 // closeMemory has nothing to do: Go's runtime switches Windows Error Reporting and its dumps off.
 func closeMemory() error { return nil }
 
-// restart runs the program again with a variable set, and exits as that process does. It returns
+// Restart runs the program again with a variable set, and exits as that process does. It returns
 // only if it cannot start it. Windows has no exec, so this process stays as the parent; Ctrl-C
 // reaches both.
-func restart(variable, value string) error {
+func Restart(variable, value string) error {
 	program, err := os.Executable()
 	if err != nil {
 		return err

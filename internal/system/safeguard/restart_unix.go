@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// restart begins this program again with one more environment variable.
-func restart(variable, value string) error {
+// Restart begins this program again with one more environment variable.
+func Restart(variable, value string) error {
 	program, err := os.Executable()
 	if err != nil {
 		return err

@@ -22,7 +22,7 @@ import (
 func Process() error {
 	var traces error
 	if os.Getenv(traceVariable) == "" {
-		traces = fmt.Errorf("crash traces cannot be switched off: %w", restart(traceVariable, "none")) // it returned: it failed
+		traces = fmt.Errorf("crash traces cannot be switched off: %w", Restart(traceVariable, "none")) // it returned: it failed
 	}
 	memory := closeMemory()
 	if memory != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/data/images"
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/method"
@@ -29,7 +30,9 @@ type sampleTask struct {
 	factory interface {
 		decodeSampling(*samplingFrom) (*sampler.Generator, error)
 	}
-	compiled *sampler.Compiled
+	generator *sampler.Generator
+	whole     device.Device     // before it was fitted
+	compiled  *sampler.Compiled // by the first part
 }
 
 // samplingFrom is what a sampling's parameters say: which model it draws from.
@@ -102,12 +105,30 @@ func (t *sampleTask) SetParameters(state []byte) error {
 	if err != nil {
 		return err
 	}
-	t.compiled, err = g.Compile()
+	t.generator, t.whole = g, g.Device
+	return nil
+}
+
+// compileFor fits the lanes to a part. Parts grow and shrink again, and only twice the lanes are worth compiling anew.
+func (t *sampleTask) compileFor(images int) (err error) {
+	g := t.generator
+	fitted := parts.Fit(t.whole, g, images)
+	if t.compiled != nil && fitted.Lanes() < 2*g.Device.Lanes() {
+		return nil
+	}
+	if t.compiled != nil {
+		t.compiled.Close()
+	}
+	g.Device = fitted
+	if t.compiled, err = g.Compile(); err != nil {
+		t.compiled = nil
+	}
 	return err
 }
 
 // Drop implements worker.Dropper.
 func (t *sampleTask) Drop() {
+	t.generator = nil
 	if t.compiled != nil {
 		t.compiled.Close()
 		t.compiled = nil
@@ -127,20 +148,23 @@ var PNGPiece = Span(0, 0)
 // labels, or nothing where the network's predictions are no numbers.
 func (t *sampleTask) Do(ctx context.Context, body []byte) ([]byte, error) {
 	if pixels, ok := bytes.CutPrefix(body, PNGPiece); ok && len(pixels) > 0 {
-		shape := t.compiled.Base.Codec().Image
+		shape := t.generator.Base.Codec().Image
 		return images.EncodeBatch(shape.C, shape.H, shape.W, pixels)
 	}
 	if len(body) == 0 || len(body)%16 != 0 {
 		return nil, fmt.Errorf("a part of a sampling is described in %d bytes", len(body))
 	}
 	var indices []int
-	most := wire.MaxPiece / (t.compiled.Base.Codec().Size() + 4*t.compiled.LabelSize())
+	most := wire.MaxPiece / (t.generator.Base.Codec().Size() + 4*t.generator.LabelSize())
 	for s := range slices.Chunk(body, 16) {
 		from, to := binary.LittleEndian.Uint64(s), binary.LittleEndian.Uint64(s[8:])
 		if from >= to || to-from > uint64(most-len(indices)) {
 			return nil, fmt.Errorf("a part of a sampling from image %d to %d", from, to)
 		}
 		indices = slices.AppendSeq(indices, sampler.Range(int(from), int(to)))
+	}
+	if err := t.compileFor(len(indices)); err != nil {
+		return nil, err
 	}
 	pixels, labels, err := parts.Draw(ctx, t.compiled, indices)
 	if errors.Is(err, diffusion.ErrNotNumbers) {

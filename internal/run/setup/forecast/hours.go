@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase/sampler"
@@ -140,13 +141,14 @@ func hours(r *runplan.Plan, rates *Rates, on machines) *Hours {
 	h.Sample = h.steering + float64(drawn)/sample
 	h.Evaluate = float64(w.Sample-r.Spec.Sample.Images) / sample
 	// A classifier's batch has work for so many threads of one machine and no more.
-	lanes := choice.Current().Lanes()
+	// Its rate is that of one GPU.
+	lanes, cards := choice.Current().Lanes(), len(device.Cards(choice.Current()))
 	for network, images := range w.Classifiers {
 		useful := min(oneMachine, (r.Spec.Evaluate.Batch+lanes-1)/lanes)
 		if network != config.ClassifierWRN {
 			useful = min(on.cores, useful*r.Spec.Evaluate.Replicas)
 		}
-		h.Evaluate += float64(images) / perCore(rates.Classifiers[network], max(1, useful))
+		h.Evaluate += float64(images) / perCore(float64(cards)*rates.Classifiers[network], max(1, useful))
 	}
 	h.Total += h.Latents + h.Finetune + h.Sample + h.Evaluate
 	return h

@@ -112,5 +112,6 @@ func workerMemory(r *runplan.Plan) (int64, error) {
 		cache = max(cache, p.Forecast().CacheBytes)
 	}
 	m, threads := exe.Memory(), runplan.Streams(r.Spec.Workers)
-	return m.Weights + int64(threads)*(m.ArenaPerStream+m.GradientPerStream) + r.HostBytes(threads) + cache, nil
+	onEach := threads / runplan.Cards(r.Spec.Workers) // one GPU must have room for these
+	return m.Weights + int64(onEach)*(m.ArenaPerStream+m.GradientPerStream) + r.HostBytes(threads) + cache, nil
 }

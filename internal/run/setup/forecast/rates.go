@@ -159,9 +159,9 @@ func rateOf(ctx context.Context, step *bench.Step, threads int, atLeast time.Dur
 	return r, err
 }
 
-// workRate is that of a phase's work on one thread.
+// workRate is that of a phase's work on one thread and one GPU.
 func (r benchmark) workRate(ctx context.Context, w phase.Work, atLeast time.Duration) (rate, error) {
-	step, err := w.Step(ctx, r.PublicWorker(r.data, r.dev, 1))
+	step, err := w.Step(ctx, r.PublicWorker(r.data, device.Cards(r.dev)[0], 1))
 	if err != nil {
 		return rate{}, err
 	}

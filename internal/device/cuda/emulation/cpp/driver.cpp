@@ -1,4 +1,4 @@
-// The part of NVIDIA's driver that the CUDA device calls, with one GPU: this
+// The part of NVIDIA's driver that the CUDA device calls, with GPUs that are this
 // machine's processors. Work that is put into a stream is done when somebody waits
 // for it, so that what is read or written too early shows.
 #include "machine.cuh"
@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string>
 #include <sys/mman.h>
+#include <unistd.h>
 #include <vector>
 
 #define API extern "C" __attribute__((visibility("default"))) int
@@ -48,7 +49,7 @@ static int capability() { return setting("CAPABILITY", 90); }
 static i64 memory() { return setting("MEMORY", 4ll << 30); }
 
 typedef std::vector<std::function<int()>> Graph;
-struct Stream { Graph work, captured; bool capturing = false, interrupted = false; };
+struct Stream { int context; Graph work, captured; bool capturing = false, interrupted = false; };
 struct Event { bool recorded = false, happened = false; std::chrono::steady_clock::time_point at; };
 
 struct Allocation { char *base; size_t mapped, bytes; bool host; };
@@ -59,7 +60,7 @@ static std::set<Stream *> streams;
 static int lost; // until the process ends, as NVIDIA says of every error within a kernel
 static bool opened;
 static i64 launches;
-static __thread int current, captures; // of this thread
+static __thread int current, captures; // of this thread; a context is its GPU's ordinal plus 1
 static std::recursive_mutex order;    // of the streams' work: memory may be freed on another thread
 typedef std::lock_guard<std::recursive_mutex> Ordered;
 
@@ -131,6 +132,7 @@ static int release(void *at, bool host) {
 static int put(Stream *s, std::function<int()> f) {
     Ordered hold(order);
     if (!current || lost) return lost ? lost : INVALID_CONTEXT;
+    if (s->context != current) return INVALID_HANDLE;
     (s->capturing ? s->captured : s->work).push_back(f);
     return OK;
 }
@@ -161,8 +163,8 @@ API cuGetErrorString(int error, const char **text) {
 
 // The flags are for a context that is not open yet, as with drivers before CUDA 11.
 API cuDevicePrimaryCtxSetFlags_v2(int, unsigned) { return opened ? CONTEXT_ACTIVE : OK; }
-API cuDevicePrimaryCtxRetain(void **context, int) { return opened = true, *context = &lost, lost; }
-API cuCtxSetCurrent(void *context) { return current = context != nullptr, OK; }
+API cuDevicePrimaryCtxRetain(i64 *context, int device) { return opened = true, *context = device + 1, lost; }
+API cuCtxSetCurrent(i64 context) { return current = context, OK; }
 API cuMemGetInfo_v2(size_t *free, size_t *total) { return *total = memory(), *free = *total - used, current ? lost : INVALID_CONTEXT; }
 
 // The kernels are those of this library, whatever the image holds.
@@ -186,7 +188,7 @@ API cuFuncLoad(emulation::Kernel *k) { return interrupted() ? CAPTURE_UNSUPPORTE
 // of capability 8.6 or, without matrix units, of 7.5.
 API cuFuncSetAttribute(emulation::Kernel *k, int attribute, int value) {
     if (attribute != 8 || value > (capability() < 80 ? 64 : 99) << 10) return INVALID_VALUE;
-    return k->shared = value, OK;
+    return k->shared = std::max(k->shared, value), OK; // all GPUs share the kernel
 }
 API cuFuncGetParamInfo(const emulation::Kernel *k, size_t index, size_t *offset, size_t *size) { return *offset = 0, *size = k->args, index ? INVALID_VALUE : OK; }
 
@@ -198,7 +200,7 @@ API cuMemFreeHost(void *at) { return release(at, true); }
 API cuStreamCreate(Stream **s, unsigned) {
     Ordered hold(order);
     if (interrupted()) return CAPTURE_UNSUPPORTED;
-    return current ? (streams.insert(*s = new Stream), lost) : INVALID_CONTEXT;
+    return current ? (streams.insert(*s = new Stream{current}), lost) : INVALID_CONTEXT;
 }
 API cuStreamDestroy_v2(Stream *s) {
     Ordered hold(order);
@@ -228,6 +230,8 @@ API cuLaunchKernel(const emulation::Kernel *k, unsigned x, unsigned y, unsigned 
         if (launches++ >= setting("LAUNCHES", 1ll << 62)) return (int)LAUNCH_FAILED;
         const char *faulty = getenv("DPLODA_EMULATION_FAULTY"); // a part of some kernels' names
         if (faulty && *faulty && strstr(k->name, faulty)) return (int)LAUNCH_FAILED;
+        const char *broken = getenv("DPLODA_EMULATION_BROKEN"); // GPU 1 fails once this file exists
+        if (broken && s->context == 2 && !access(broken, F_OK)) return (int)LAUNCH_FAILED;
         emulation::launch(*k, {x, y, z}, threads, shared, args.data());
         return (int)OK;
     });

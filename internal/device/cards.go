@@ -1,0 +1,123 @@
+package device
+
+import (
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// cards is several devices of one kind as one. It has the streams of all, so whatever divides its work among
+// streams uses them all, and gets the bits of one.
+type cards []Device
+
+// Join makes one device of several of the same kind and lanes.
+func Join(devices []Device) Device {
+	if len(devices) == 1 {
+		return devices[0]
+	}
+	return cards(devices)
+}
+
+// Cards returns the devices that d was joined from, or d alone.
+func Cards(d Device) []Device {
+	if c, ok := d.(cards); ok {
+		return c
+	}
+	return []Device{d}
+}
+
+// Spread fits a device to work of so many examples: each of its streams gets as many micro-batches, all of one
+// size. That size is a multiple of whole, for examples that must stay together. As with [Fit], the numbers must be public.
+func Spread(d Device, examples, whole, threads int) Device {
+	over := func(a, b int) int { return (a + b - 1) / b }
+	units, most, streams := over(max(1, examples), whole), max(1, d.Lanes()/whole), d.Streams(max(1, threads))
+	batches := over(units, most*streams) * streams
+	return Fit(d, over(units, batches)*whole)
+}
+
+func (c cards) Kind() string { return c[0].Kind() }
+func (c cards) Lanes() int   { return c[0].Lanes() }
+
+// Streams does not divide the threads among the cards, since a stream mostly waits for its card.
+func (c cards) Streams(threads int) int { return len(c) * c[0].Streams(threads) }
+
+// Fit implements [Fitter].
+func (c cards) Fit(examples int) Device {
+	fitted := make(cards, len(c))
+	for i, d := range c {
+		fitted[i] = Fit(d, examples)
+	}
+	return fitted
+}
+
+// Busy implements [Timed] with the mean of the cards.
+func (c cards) Busy() (mean time.Duration) {
+	for _, d := range c {
+		if t, ok := d.(Timed); ok {
+			mean += t.Busy() / time.Duration(len(c))
+		}
+	}
+	return mean
+}
+
+func (c cards) Compile(l *OpList) (Executable, error) {
+	e := &onCards{each: make([]Executable, len(c))}
+	var g errgroup.Group
+	for i, d := range c {
+		g.Go(func() error {
+			exe, err := d.Compile(l)
+			if err == nil {
+				e.each[i] = exe
+			}
+			return err
+		})
+	}
+	if err := g.Wait(); err != nil {
+		e.Close()
+		return nil, err
+	}
+	return e, nil
+}
+
+// onCards is an op list with a copy of its weights on each card.
+type onCards struct {
+	each    []Executable
+	streams atomic.Int64
+}
+
+func (e *onCards) all(do func(Executable) error) error {
+	var g errgroup.Group
+	for _, exe := range e.each {
+		g.Go(func() error { return do(exe) })
+	}
+	return g.Wait()
+}
+
+func (e *onCards) SetParam(name string, values []float32) error {
+	return e.all(func(exe Executable) error { return exe.SetParam(name, values) })
+}
+
+func (e *onCards) SetTrainable(flat []float32) error {
+	return e.all(func(exe Executable) error { return exe.SetTrainable(flat) })
+}
+
+// NewStream takes the cards in turn.
+func (e *onCards) NewStream() (Stream, error) {
+	return e.each[int(e.streams.Add(1)-1)%len(e.each)].NewStream()
+}
+
+func (e *onCards) NewOptimizer(int) (Optimizer, error) {
+	return nil, errors.New("an optimizer lies on one card: compile its list for one of device.Cards")
+}
+
+// Memory is that on one card.
+func (e *onCards) Memory() Memory { return e.each[0].Memory() }
+
+// Close implements [Closer].
+func (e *onCards) Close() {
+	for _, exe := range e.each {
+		Close(exe)
+	}
+}
