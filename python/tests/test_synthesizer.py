@@ -77,6 +77,17 @@ class Encoders(Case):
 
 
 class Runs(Case):
+    def test_the_device_is_that_of_every_command(self) -> None:
+        absent = self.synthesizer(device="cuda:96,97")
+        for call in absent.plan, lambda: absent.fit(IMAGES, LABELS):
+            with self.assertRaisesRegex(dploda.Error, "cuda:96,97"):
+                call()
+        self.assertEqual(absent.budget().fraction_left, 1)
+        self.synthesizer(device="cpu").fit(IMAGES, LABELS)
+        with self.assertRaisesRegex(dploda.Error, "cuda:96,97"):
+            absent.sample(2)
+        self.assertEqual(len(absent.sample(2, device="cpu")[0]), 2)
+
     def test_a_second_fit_spends_nothing(self) -> None:
         labels = np.array(NAMES)[LABELS]
         synth = self.synthesizer(domain_epsilon=20)  # room for a second run

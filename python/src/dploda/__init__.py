@@ -19,5 +19,5 @@ __version__: str
 
 def __getattr__(name: str) -> str:
     if name == "__version__":  # on demand, so that importing the package starts no process
-        return str(program.query("version")["version"])
+        return str(program.query("version", "--device=cpu")["version"])
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

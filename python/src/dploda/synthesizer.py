@@ -78,22 +78,29 @@ class Synthesizer:
             fit downloads it unless the images are very small, and raises Error before spending anything if that fails.
         state: the state folder, which holds the ledger and this synthesizer's files.
         cluster, identity: a coordinator's HOST:PORT, and the folder of the operator's certificate.
+        device: what this machine computes on, as `--device` says it: "cuda" for all GPUs, "cuda:0,1" for some, or "cpu". By default
+            all GPUs if there are any. It may differ from call to call of one name.
         progress: whether to show progress bars.
         show_private: whether to print messages that name private files or counts.
         **keys: any config key, as finetune={"steps": 50} or finetune__steps=50. None removes a key.
     """
 
+    device: str | None = None
+
     def __init__(self, name: str, *, epsilon: float, nominal_size: int, class_names: Iterable[Any] | None, delta: float | None = None,
                  domain: str | None = None, domain_epsilon: float | None = None, state: StrPath | None = None,
                  cluster: str | None = None, identity: StrPath | None = None, encoder: StrPath | None = None,
-                 progress: bool = True, show_private: bool = False, **keys: Any) -> None:
+                 device: str | None = None, progress: bool = True, show_private: bool = False, **keys: Any) -> None:
         if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]{0,47}", name):
             raise ValueError("a name has up to 48 letters, digits, dots, dashes and underscores, and begins with a letter or digit")
         if isinstance(class_names, str | set | frozenset | Mapping):
             raise TypeError("class_names must be a list, in the order of the labels")
         if identity is not None and cluster is None:
             raise TypeError("identity= is for a cluster: pass cluster= too")
+        if not isinstance(device, str | None):
+            raise TypeError('device= takes a text, such as "cuda", "cuda:0,1" or "cpu"')
         self.name = name
+        self.device = device
         self.class_names: list[Any] = config.plain([] if class_names is None else list(class_names))
         if encoder is not None:
             keys["guide.encoder"] = None if encoder == "none" else encoder
@@ -104,7 +111,7 @@ class Synthesizer:
         self._on_cluster = cluster is not None
         self._progress = progress
         self._show_private = show_private
-        if not (state := state or query("version")["state_folder"]):
+        if not (state := state or query("version", "--device=cpu")["state_folder"]):
             raise ValueError("this user has no home folder: pass state=, a folder for the ledger")
         self._state = Path(state).expanduser().absolute()
         self._site = flags({"cluster": cluster, "identity": identity and Path(identity).expanduser()} if self._on_cluster else {"state": self._state})
@@ -178,7 +185,7 @@ class Synthesizer:
         base = self._local_base() or (self._workspace.stored_config().get("base") if self._on_cluster else None)
         stored = self._workspace.stored_config().get("guide", {}).get("encoder")
         encoder = stored and (local_folder(self._encoder({})) or (stored if self._on_cluster else None))
-        return self._sampler.draw(n, fresh, seed, proportions, counts, where, {"base": base, "encoder": encoder} | options)
+        return self._sampler.draw(n, fresh, seed, proportions, counts, where, {"base": base, "encoder": encoder, "device": self.device} | options)
 
     def preview(self, images: Any, labels: Any = None, groups: Any = None, *, image_column: str | None = None,
                 masks: Any = None, boxes: Any = None, kinds: Kinds = None, contact_sheet: bool = False, **options: Any) -> Preview:
@@ -323,7 +330,8 @@ class Synthesizer:
         return dataclasses.replace(data, options=data.options | keywords.as_flags(window, reserved=()))
 
     def _init(self, folder: Path, options: dict[str, Any], out: Path, warn: Callable[[Problem], object]) -> str:
-        return execute(["init", folder, *flags(options), "--out", out, "--force", "--cohort=all"], sys.stderr.write, self._show_private, warn)
+        return execute(["init", folder, *flags(options), "--out", out, "--force", "--cohort=all"], sys.stderr.write, self._show_private, warn,
+                       **({"DPLODA_DEVICE": self.device} if self.device else {}))
 
     def _configure(self, data: Input, draft_name: str, drafter: Drafter | None = None) -> tuple[config.Config, list[str]]:
         """Returns a new run's config, and remarks that name nobody. The name of the draft is printed, so it is no hash of the data."""
@@ -413,11 +421,12 @@ class Synthesizer:
 
     def _forecast(self, spec: config.Config, measure: bool) -> Plan:
         config.write(path := self._workspace.folder / "forecast.yaml", spec)
-        return Plan.from_json(json.loads(self._call("plan", path, *flags({"epsilon": spec["privacy"]["epsilon"], "measure": measure, "state": self._state}))))
+        options = {"epsilon": spec["privacy"]["epsilon"], "measure": measure, "state": self._state, "device": self.device}
+        return Plan.from_json(json.loads(self._call("plan", path, *flags(options))))
 
     def _run(self, spec: config.Config, folder: Path) -> None:
         """Carries out, resumes or confirms the run. The program compares pixels, labels and units with its own, in any order."""
-        args = [*flags({"out": self._workspace.run, "data": folder, "page": "off"}), *self._site]
+        args = [*flags({"out": self._workspace.run, "data": folder, "page": "off", "device": self.device}), *self._site]
         try:
             if self._workspace.finished():
                 # Of a complete run it reads the images only if the config names another place than it did. --data overrides that place.
