@@ -60,6 +60,7 @@ type gradientThread struct {
 	sum      []int32
 	count    int32 // of the examples in sum
 	pace     pace
+	used     bool // in this step, so it has something to add and to wipe
 }
 
 // Prepare allocates the streams. It must be called once, before the first step.
@@ -145,6 +146,10 @@ func (g *Gradient) Accumulate(ctx context.Context, _ uint64, key [32]byte, ids [
 	}
 	err := eg.Wait()
 	for _, t := range g.threads {
+		if !t.used {
+			continue
+		}
+		t.used = false
 		if err == nil {
 			addTo(sum, t.sum)
 			sum[dim] += t.count
@@ -163,6 +168,7 @@ func (g *Gradient) consume(ctx context.Context, t *gradientThread, d *draws.Draw
 		if err := ctx.Err(); err != nil {
 			return err
 		}
+		t.used = true
 		if err := g.group(t, d, group); err != nil {
 			return err
 		}
