@@ -9,6 +9,11 @@ const directorySlack = 16 << 10
 // Reserve preallocates disk space for the next Put of up to size bytes, so that a disk which is
 // full fails now rather than then. The space is held until that Put or Release.
 func (s *Store) Reserve(size int) error {
+	if f := s.reserved.Load(); f != nil {
+		if info, err := f.Stat(); err == nil && info.Size() >= int64(size+directorySlack) {
+			return nil
+		}
+	}
 	s.Release()
 	f, err := s.create()
 	if err != nil {

@@ -96,6 +96,17 @@ func (s *Store) Put(label string, sections []Section) (Ref, error) {
 	return ref, nil
 }
 
+// PutEncoded is Put of what Encode returned, for a caller who has checked that b has the hash in ref.
+func (s *Store) PutEncoded(ref Ref, b []byte) error {
+	if err := validLabel(ref.Label); err != nil {
+		return err
+	}
+	if err := s.put([][]byte{b}, func() string { return s.Path(ref) }); err != nil {
+		return explain(filepath.Join(s.dir, ref.Label), err)
+	}
+	return nil
+}
+
 func sum256(pieces [][]byte) (hash [32]byte) {
 	h := sha256.New()
 	for _, b := range pieces {

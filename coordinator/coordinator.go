@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 
 	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/dp/ledger"
@@ -30,6 +31,9 @@ type Coordinator struct {
 	checkpointEvery int
 
 	computedOn string // what this process led the run on last
+
+	indexing sync.Mutex
+	indexes  map[string]*commitIndex // by phase
 }
 
 // Open opens the site, if its owner has not, and admits the run if the ledger does
@@ -48,7 +52,7 @@ func Open(ctx context.Context, o Options) (_ *Coordinator, err error) {
 			return nil, err
 		}
 	}
-	c := &Coordinator{opt: o, log: o.Logger, run: o.Run.ID, store: store, ledger: store.ledger, workers: map[string]core.Joined{}, checkpointEvery: o.CheckpointEvery}
+	c := &Coordinator{indexes: map[string]*commitIndex{}, opt: o, log: o.Logger, run: o.Run.ID, store: store, ledger: store.ledger, workers: map[string]core.Joined{}, checkpointEvery: o.CheckpointEvery}
 	defer func() {
 		if err != nil {
 			c.Close()
@@ -233,13 +237,8 @@ func (c *Coordinator) Ledger() ledger.View { return c.ledger.fsm.view() }
 // verification. They must not be changed.
 func (c *Coordinator) Events() [][]byte { return c.ledger.fsm.events() }
 
-// Charged returns how many charges of a phase there were when each of its steps was committed.
-func (c *Coordinator) Charged(phase string) (at []int) {
-	for _, commit := range commitsOf(c.Events(), c.run, phase) {
-		at = append(at, commit.Charges)
-	}
-	return at
-}
+// Charged returns how many charges of a phase there were when its step, counted from 1, was committed.
+func (c *Coordinator) Charged(phase string, step int) int { return c.commits(phase)[step-1].Charges }
 
 // Export returns the ledger as one file's content; see ledger.Import.
 func (c *Coordinator) Export() []byte { return ledger.Export(c.Events()) }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/format/floatbits"
 )
 
 // phaseFiles are one phase's checkpoints and noised sums, here and on the other
@@ -59,11 +60,10 @@ type stepSum struct {
 	values []int32
 }
 
-// sections has the values under the name given.
+// sections has the values under the name given, and may share their memory.
 func (s stepSum) sections(name string) []checkpoint.Section {
-	values, _ := binary.Append(nil, binary.LittleEndian, s.values) // fixed size: never fails
 	return []checkpoint.Section{
-		{Name: fromSection, Data: append(binary.BigEndian.AppendUint64(nil, s.from.step), s.from.state[:]...)}, {Name: name, Data: values},
+		{Name: fromSection, Data: append(binary.BigEndian.AppendUint64(nil, s.from.step), s.from.state[:]...)}, {Name: name, Data: floatbits.View(s.values)},
 	}
 }
 
@@ -77,8 +77,7 @@ func readStepSum(sections []checkpoint.Section, name string) (s stepSum, err err
 		return s, errNotASum
 	}
 	s = stepSum{origin{binary.BigEndian.Uint64(from), ledger.Hash(from[8:])}, make([]int32, len(b)/4)}
-	_, err = binary.Decode(b, binary.LittleEndian, s.values)
-	return s, err
+	return s, floatbits.Read(s.values, b)
 }
 
 // reserveSum preallocates the file of a noised sum with dim coordinates.

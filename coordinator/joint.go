@@ -205,7 +205,7 @@ func (s *privatePhase) earlier(at sites.Position) (state [32]byte, total []int32
 	if int(at.Step) > p.Commits {
 		return round(view, at, p.State).State, nil
 	}
-	c := commitsOf(s.c.ledger.fsm.events(), s.c.run, p.Mechanism.Phase)[at.Step-1]
+	c := s.c.commits(p.Mechanism.Phase)[at.Step-1]
 	files, err := openPhaseFiles(s.store.replicas, s.c.run, p.Mechanism.Phase)
 	if err == nil {
 		total, _ = files.sum(s.Tenure, c.Blob, c.Plan, c.Charge) // without it the other site waits, and says for whom

@@ -205,7 +205,7 @@ func (l *phaseLoop) learn(step uint64, sum []int32) error {
 	if err != nil {
 		return fmt.Errorf("the learner of phase %q failed on step %d: %w", l.Name, step, err)
 	}
-	l.State, _, err = stateHash(l.learner)
+	l.State, err = stateHash(l.learner)
 	l.Applied++
 	l.Heartbeat.Beat()
 	return err

@@ -155,6 +155,12 @@ type Learner interface {
 	UnmarshalState([]byte) error
 }
 
+// Piecewise is what a Learner with a large state may have, so that no step copies the state to hash it.
+type Piecewise interface {
+	// StatePieces are MarshalState's bytes in pieces, which are valid until the learner changes.
+	StatePieces() [][]byte
+}
+
 // Phase is one admitted phase with the learner of its sums.
 type Phase struct {
 	Mechanism plan.Mechanism // as in RunIdentity.Phases

@@ -80,7 +80,7 @@ func (s *Store) gatherCarried(ctx context.Context, r ledger.RunView) error {
 		if err != nil {
 			return err
 		}
-		commits := commitsOf(s.ledger.fsm.events(), run, p.Mechanism.Phase)
+		commits := newCommitIndex(run, p.Mechanism.Phase).update(s.ledger.fsm.events())
 		from := len(commits)
 		for _, ref := range refs {
 			c, err := files.checkpoint(ctx, ref)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"runtime"
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator/internal/core"
@@ -135,7 +136,9 @@ func (s *privatePhase) drawSample(e core.DrawSample) ([]core.Event, error) {
 	if s.source != nil {
 		s.source.Wipe()
 	}
-	s.source = s.c.secrets.source(s.drawn, e.Plan.Plan.Step)
+	source := s.c.secrets.source(s.drawn, e.Plan.Plan.Step)
+	s.source = source
+	s.drawing.Go(func() { source.Prepare(runtime.GOMAXPROCS(0)) }) // while the workers load the parameters and compute
 	named := s.c.secrets.plan(s.mechanism, e.Plan.Plan)
 	sampled := core.Sampled{Plan: e.Plan.ID, IDs: sampler.Coins(s.c.secrets.key, named).Sample(s.examples)}
 	if s.kinds != nil || s.mixes {
@@ -161,8 +164,9 @@ func (s *privatePhase) start(e core.StartGeneration) ([]core.Event, error) {
 	if failure != nil || err != nil {
 		return failure, err
 	}
-	source := s.source
-	s.drawing.Go(func() { source.Prepare(1) }) // while the workers compute, and not before
+	if err := s.reserve(); err != nil { // while the workers compute
+		return nil, err
+	}
 	return nil, s.Arrow("generation started")
 }
 
@@ -263,7 +267,7 @@ func (s *privatePhase) checkpoint(e core.Checkpoint) ([]core.Event, error) {
 	if s.Applied != e.At.Commits {
 		return nil, driver.ErrState
 	}
-	state, learner, err := stateHash(s.learner)
+	learner, err := s.learner.MarshalState()
 	if err != nil {
 		return nil, err
 	}
@@ -273,7 +277,7 @@ func (s *privatePhase) checkpoint(e core.Checkpoint) ([]core.Event, error) {
 	view := s.c.ledger.fsm.view()
 	c := Checkpoint{Learner: learner, Events: s.c.ledger.fsm.events()[:view.Entries], Position: Position{
 		Run: s.c.run.String(), Phase: s.Name, Commits: e.At.Commits, Charges: e.At.Charges,
-		State: state.String(), Entries: view.Entries, Head: view.Head.String(), Every: s.c.checkpointEvery}}
+		State: s.State.String(), Entries: view.Entries, Head: view.Head.String(), Every: s.c.checkpointEvery}}
 	if t, ok := s.learner.(Tensors); ok {
 		if c.Tensors, err = t.Tensors(); err != nil {
 			return nil, err

@@ -48,11 +48,11 @@ func (p *publicPhase) checkpoint(e core.Checkpoint) ([]core.Event, error) {
 	if e.At.Commits != p.Applied {
 		return nil, errors.New("the learner is not where the training is")
 	}
-	state, learner, err := stateHash(p.o.Learner)
+	learner, err := p.o.Learner.MarshalState()
 	if err != nil {
 		return nil, err
 	}
-	position, err := json.Marshal(PublicPosition{Job: p.o.Job.String(), Phase: p.o.Phase, Steps: p.Applied, State: state.String()})
+	position, err := json.Marshal(PublicPosition{Job: p.o.Job.String(), Phase: p.o.Phase, Steps: p.Applied, State: p.State.String()})
 	if err != nil {
 		return nil, err
 	}

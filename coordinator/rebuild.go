@@ -21,40 +21,73 @@ type commit struct {
 	Charges int // of the phase, by then
 }
 
-// commitsOf returns a phase's commits in order; commit i is of step i.
-func commitsOf(events [][]byte, run ledger.RunID, phase string) []commit {
-	steps, charges := map[ledger.PlanID]uint64{}, 0
-	var commits []commit
-	for _, raw := range events {
+// commitIndex finds a phase's commits in a ledger that grows, and reads each entry once.
+type commitIndex struct {
+	run     ledger.RunID
+	phase   string
+	read    int                      // entries
+	steps   map[ledger.PlanID]uint64 // of the phase's Plans that have no Commit
+	charges int
+	commits []commit
+}
+
+func newCommitIndex(run ledger.RunID, phase string) *commitIndex {
+	return &commitIndex{run: run, phase: phase, steps: map[ledger.PlanID]uint64{}}
+}
+
+// update returns the commits in order; commit i is of step i.
+func (x *commitIndex) update(events [][]byte) []commit {
+	for ; x.read < len(events); x.read++ {
+		raw := events[x.read]
 		e, err := ledger.Decode(raw)
 		if err != nil {
 			panic(err) // the machine accepted it
 		}
 		switch e := e.(type) {
 		case ledger.Plan:
-			if e.Run == run && e.Phase == phase {
-				steps[ledger.PlanID(ledger.HashOf(raw))] = e.Step
+			if e.Run == x.run && e.Phase == x.phase {
+				x.steps[ledger.PlanID(ledger.HashOf(raw))] = e.Step
 			}
 		case ledger.Charge:
-			if _, ok := steps[e.Plan]; ok {
-				charges++
+			if _, ok := x.steps[e.Plan]; ok {
+				x.charges++
 			}
 		case ledger.Restore:
-			if e.Run == run && e.Phase == phase {
-				charges += int(e.Charges)
+			if e.Run == x.run && e.Phase == x.phase {
+				x.charges += int(e.Charges)
 			}
 		case ledger.Commit:
-			if step, ok := steps[e.Plan]; ok {
-				commits = append(commits, commit{e, step, charges})
+			if step, ok := x.steps[e.Plan]; ok {
+				x.commits = append(x.commits, commit{e, step, x.charges})
+				delete(x.steps, e.Plan)
 			}
 		}
 	}
-	return commits
+	return slices.Clip(x.commits)
 }
 
-func stateHash(l Learner) (ledger.Hash, []byte, error) {
-	b, err := l.MarshalState()
-	return sha256.Sum256(b), b, err
+// commits returns the commits of a phase of the run in order; commit i is of step i.
+func (c *Coordinator) commits(phase string) []commit {
+	c.indexing.Lock()
+	defer c.indexing.Unlock()
+	if c.indexes[phase] == nil {
+		c.indexes[phase] = newCommitIndex(c.run, phase)
+	}
+	return c.indexes[phase].update(c.Events())
+}
+
+// stateHash is the name of a learner's state in the ledger.
+func stateHash(l Learner) (ledger.Hash, error) {
+	p, ok := l.(Piecewise)
+	if !ok {
+		b, err := l.MarshalState()
+		return sha256.Sum256(b), err
+	}
+	h := sha256.New()
+	for _, piece := range p.StatePieces() {
+		h.Write(piece)
+	}
+	return ledger.Hash(h.Sum(nil)), nil
 }
 
 // catchUp brings the learner to where the ledger is. It may stay ahead by noised
@@ -85,9 +118,7 @@ func (s *privatePhase) catchUp(ctx context.Context, current bool) error {
 	return nil
 }
 
-func (s *privatePhase) commits() []commit {
-	return commitsOf(s.c.ledger.fsm.events(), s.c.run, s.Name)
-}
+func (s *privatePhase) commits() []commit { return s.c.commits(s.Name) }
 
 // rebuild brings the learner to the state that the ledger names: from the
 // newest checkpoint that is whole, or from its initial state, over the noised
@@ -255,6 +286,6 @@ func (s *privatePhase) replaySums(ctx context.Context, commits []commit, from in
 	}
 	s.Applied = len(commits)
 	var err error
-	s.State, _, err = stateHash(s.learner)
+	s.State, err = stateHash(s.learner)
 	return err
 }

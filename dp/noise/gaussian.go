@@ -1,6 +1,7 @@
 package noise
 
 import (
+	"encoding/binary"
 	"math/big"
 	"math/bits"
 	"sync"
@@ -166,6 +167,30 @@ func (g gaussian) draw(s *stream) int64 {
 		c.x.set(x, 64)
 		if v, ok := g.refine(c, s, wordBits); ok {
 			return signed(v, negative)
+		}
+	}
+}
+
+// drawAll fills dst with the samples that draw would return one by one, modulo 2³². The attempts that
+// are sure to be accepted, 95 of 100, are taken straight from the stream's buffer.
+func (g gaussian) drawAll(dst []int32, s *stream) {
+	for j := 0; j < len(dst); j++ {
+		words := s.buf[s.at:]
+		for ; len(words) >= 16 && j < len(dst); words, j = words[16:], j+1 {
+			a, x := binary.LittleEndian.Uint64(words), binary.LittleEndian.Uint64(words[8:])
+			i := uint64(g.cells.slot[a>>(64-slotBits)])
+			if i >= tailCell || uint64(uint32(a>>19)) >= g.cells.sure[i] {
+				break
+			}
+			v, ok := g.round(i, x)
+			if !ok {
+				break
+			}
+			sign := -int64(a >> 51 & 1) // all ones for a negative sample
+			dst[j] = int32((v ^ sign) - sign)
+		}
+		if s.at = len(s.buf) - len(words); j < len(dst) {
+			dst[j] = int32(g.draw(s))
 		}
 	}
 }

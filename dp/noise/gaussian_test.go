@@ -1,6 +1,7 @@
 package noise
 
 import (
+	"crypto/aes"
 	"crypto/sha256"
 	"fmt"
 	"math"
@@ -457,5 +458,35 @@ func TestSigmaOutsideTheWord(t *testing.T) {
 	}
 	if math.Abs(float64(wrapped)-3173) > 260 { // P(|N| > 1) = 0.3173, 5.6 deviations
 		t.Errorf("%d of 10000 draws lie beyond the word, want 3173", wrapped)
+	}
+}
+
+// The shortcut of drawAll must change neither a sample nor which bits the next one reads.
+func TestDrawAllEqualsDraw(t *testing.T) {
+	block, err := aes.NewCipher(make([]byte, 32))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, sigma := range []int64{1, 1000, 1<<31 - 1} {
+		g, all := newGaussian(sigma), make([]int32, 200_001)
+		var fast, slow stream
+		fast.open(block, 0)
+		slow.open(block, 0)
+		g.drawAll(all, &fast)
+		for i, got := range all {
+			if want := int32(g.draw(&slow)); got != want {
+				t.Fatalf("σ = %d: sample %d is %d, and %d one by one", sigma, i, got, want)
+			}
+		}
+		if fast.word() != slow.word() {
+			t.Errorf("σ = %d: the streams are at different places", sigma)
+		}
+	}
+}
+
+func BenchmarkMillionSamples(b *testing.B) {
+	dst := make([]int32, 1_000_000)
+	for b.Loop() {
+		fill(dst, 1000, new([32]byte), 1)
 	}
 }

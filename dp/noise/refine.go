@@ -132,10 +132,11 @@ func expNeg(z *big.Int, zbits, prec uint) (lo, hi *big.Int) {
 
 	term := new(big.Int).Lsh(big.NewInt(1), work)
 	sum := new(big.Int).Set(term)
+	var product, divisor, rest big.Int // kept, so that the loops allocate nothing
 	n := int64(1)
 	for ; ; n++ {
-		term.Mul(term, r).Rsh(term, work)
-		term.Quo(term, big.NewInt(n))
+		product.Mul(term, r).Rsh(&product, work)
+		term.QuoRem(&product, divisor.SetInt64(n), &rest)
 		if term.Sign() == 0 {
 			break
 		}
@@ -152,8 +153,8 @@ func expNeg(z *big.Int, zbits, prec uint) (lo, hi *big.Int) {
 		lo.SetInt64(0)
 	}
 	for range m {
-		lo.Mul(lo, lo).Rsh(lo, work)
-		hi.Mul(hi, hi).Rsh(hi, work)
+		lo.Rsh(product.Mul(lo, lo), work)
+		hi.Rsh(product.Mul(hi, hi), work)
 		hi.Add(hi, big.NewInt(1))
 	}
 	lo.Rsh(lo, work-prec)

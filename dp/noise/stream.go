@@ -63,10 +63,7 @@ func fill(dst []int32, sigma int64, key *[32]byte, goroutines int) {
 			defer clear(s.buf[:])
 			for i := int(next.Add(1)) - 1; i < chunks; i = int(next.Add(1)) - 1 {
 				s.open(block, uint64(i))
-				part := dst[i*chunk : min(len(dst), (i+1)*chunk)]
-				for j := range part {
-					part[j] = int32(g.draw(s)) // wraps
-				}
+				g.drawAll(dst[i*chunk:min(len(dst), (i+1)*chunk)], s)
 				runtime.Gosched() // the workers' computation goes first
 			}
 		})

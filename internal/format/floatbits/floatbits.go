@@ -1,4 +1,4 @@
-// Package floatbits stores float32 vectors as their bits, little endian.
+// Package floatbits stores float32 and int32 vectors as their bits, little endian.
 package floatbits
 
 import (
@@ -6,27 +6,38 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"unsafe"
 )
 
-// Append appends the bits of values to out.
-func Append(out []byte, values []float32) []byte {
-	n := len(out)
-	out = slices.Grow(out, 4*len(values))[:n+4*len(values)]
-	for i, v := range values {
-		binary.LittleEndian.PutUint32(out[n+4*i:], math.Float32bits(v))
+// native says that numbers lie in this machine's memory as they are stored.
+var native = binary.NativeEndian.Uint16([]byte{1, 0}) == 1
+
+// Word is a number of four bytes.
+type Word interface{ float32 | int32 }
+
+// View returns the bits of values. It may share their memory, so it is valid only until they change.
+func View[T Word](values []T) []byte {
+	if native {
+		return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(values))), 4*len(values))
 	}
-	return out
+	b, _ := binary.Append(nil, binary.LittleEndian, values) // never fails for a fixed size
+	return b
 }
 
+// Append appends the bits of values to out.
+func Append(out []byte, values []float32) []byte { return append(out, View(values)...) }
+
 // Read fills dst from data, which must hold exactly its values.
-func Read(dst []float32, data []byte) error {
+func Read[T Word](dst []T, data []byte) error {
 	if len(data) != 4*len(dst) {
-		return fmt.Errorf("%d bytes do not hold %d float32 values", len(data), len(dst))
+		return fmt.Errorf("%d bytes do not hold %d %T values", len(data), len(dst), *new(T))
 	}
-	for i := range dst {
-		dst[i] = math.Float32frombits(binary.LittleEndian.Uint32(data[4*i:]))
+	if native {
+		copy(View(dst), data)
+		return nil
 	}
-	return nil
+	_, err := binary.Decode(data, binary.LittleEndian, dst)
+	return err
 }
 
 // AppendBFloat16 appends values rounded to the nearest bfloat16, ties to even.

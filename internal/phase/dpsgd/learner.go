@@ -1,6 +1,7 @@
 package dpsgd
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
@@ -156,21 +157,18 @@ func (l *Learner) Parameters() []byte {
 func (l *Learner) Save(out *phase.Output) error { return l.model.Save(out, l.average.Average()) }
 
 // MarshalState implements coordinator.Learner.
-func (l *Learner) MarshalState() ([]byte, error) {
-	moments, err := l.optimizer.MarshalState()
-	if err != nil {
-		return nil, err
+func (l *Learner) MarshalState() ([]byte, error) { return slices.Concat(l.StatePieces()...), nil }
+
+// StatePieces implements coordinator.Piecewise. The sections are those that phase.CutSection reads.
+func (l *Learner) StatePieces() (pieces [][]byte) {
+	for _, section := range [][][]byte{{floatbits.View(l.Weights)}, l.optimizer.StatePieces(), l.average.StatePieces(), {l.scalars().State()}} {
+		size := 0
+		for _, piece := range section {
+			size += len(piece)
+		}
+		pieces = append(append(pieces, binary.LittleEndian.AppendUint32(nil, uint32(size))), section...)
 	}
-	average, err := l.average.MarshalState()
-	if err != nil {
-		return nil, err
-	}
-	scalars := l.scalars().State()
-	out := make([]byte, 0, 4*4+4*len(l.Weights)+len(moments)+len(average)+len(scalars)) // after every step, so in one piece
-	for _, section := range [][]byte{floatbits.Append(nil, l.Weights), moments, average, scalars} {
-		out = phase.AppendSection(out, section)
-	}
-	return out, nil
+	return pieces
 }
 
 // scalars are the state beside the vectors, in their order.

@@ -31,15 +31,16 @@ func (n *Node) Put(ctx context.Context, term uint64, path, label string, section
 	if len(b) > MaxBlob {
 		return checkpoint.Ref{}, fmt.Errorf("a file of %d bytes is more than %d", len(b), MaxBlob)
 	}
-	var ref checkpoint.Ref
-	err = n.fence.do(term, n.name(), func() (err error) {
-		ref, err = store.Put(label, sections)
-		return err
+	ref := checkpoint.Ref{Label: label, Hash: sha256.Sum256(b)}
+	var quorum func(context.Context) error
+	err = n.fence.do(term, n.name(), func() error { // the file travels while this disk writes it
+		quorum = n.spread(request{method: http.MethodPost, url: blobURL, path: path, ref: ref, term: term, want: want, body: b})
+		return store.PutEncoded(ref, b)
 	})
 	if err != nil {
 		return checkpoint.Ref{}, err
 	}
-	return ref, n.spread(request{method: http.MethodPost, url: blobURL, path: path, ref: ref, term: term, want: want, body: b})(ctx)
+	return ref, quorum(ctx)
 }
 
 func (n *Node) name() string { return replica.Name(n.o.Self) }

@@ -92,9 +92,9 @@ func readCall(w http.ResponseWriter, r *http.Request, limit int64) (*call, error
 	if err := errors.Join(control.SetReadDeadline(deadline), control.SetWriteDeadline(deadline.Add(timeFor(MaxBlob)))); err != nil {
 		return nil, err
 	}
-	// Memory grows with what arrives, not with what is announced.
-	var body bytes.Buffer
-	if _, err := io.CopyN(&body, r.Body, r.ContentLength); err != nil {
+	// Beyond a step's usual size, memory grows with what arrives and not with what is announced.
+	body := bytes.NewBuffer(make([]byte, 0, min(r.ContentLength, maxQueuedBytes)+bytes.MinRead))
+	if _, err := io.CopyN(body, r.Body, r.ContentLength); err != nil {
 		return nil, errors.New("the request was cut off")
 	}
 	c.body = body.Bytes()
@@ -130,10 +130,7 @@ func (n *Node) takeBlob(w http.ResponseWriter, c *call) error {
 	if err != nil {
 		return err
 	}
-	err = n.fence.do(c.term, c.from, func() error {
-		_, err := store.Put(ref.Label, sections)
-		return err
-	})
+	err = n.fence.do(c.term, c.from, func() error { return store.PutEncoded(ref, c.body) })
 	if err != nil {
 		return err
 	}

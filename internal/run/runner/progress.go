@@ -3,12 +3,9 @@ package runner
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/dploda/dploda/coordinator"
-	"github.com/dploda/dploda/dp/account"
-	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/format/tfevents"
@@ -26,7 +23,7 @@ type watcher struct {
 	eventsLate  bool // they lack a step, and are completed by the next opening
 	learner     *dpsgd.Learner
 	coordinator *coordinator.Coordinator
-	accountant  *account.Meter // of what the ledger was charged
+	spending    *spending
 	meter       *watch.Meter
 	phase       string
 	from        int          // the phase's step at which this process began to watch it
@@ -123,21 +120,14 @@ func (w *watcher) epsilonOf(view ledger.RunView) (*float64, error) {
 	if w.testMode() {
 		return nil, nil
 	}
-	if w.accountant == nil {
+	if w.spending == nil {
 		var err error
-		if w.accountant, err = account.NewMeter(view.Admit.Budget.Delta(), w.Adjacency()); err != nil {
+		if w.spending, err = newSpending(view.Admit.Budget.Delta(), w.Adjacency()); err != nil {
 			return nil, err
 		}
 	}
-	var worst float64
-	for _, events := range domain.SpentCases(view) {
-		g, err := w.accountant.Epsilon(events)
-		if err != nil {
-			return nil, err
-		}
-		worst = max(worst, g.Epsilon)
-	}
-	return &worst, nil
+	epsilon, err := w.spending.epsilon(view)
+	return &epsilon, err
 }
 
 // record writes the lines of metrics.jsonl that are due: of every step up to so many of a
@@ -155,17 +145,10 @@ func (w *watcher) record(phase string, committed int) {
 		if m.Phase == phase {
 			steps = min(steps, committed)
 		}
-		var charged []int
-		for step := 1; step <= steps; step++ {
-			if before+uint64(step) <= w.metrics.Last() {
-				continue
-			}
+		for step := int(max(w.metrics.Last(), before)-before) + 1; step <= steps; step++ {
 			line := w.seen
 			if line.Phase != m.Phase || line.PhaseStep != step {
-				if charged == nil {
-					charged = w.coordinator.Charged(m.Phase)
-				}
-				if line, ok = w.missed(view, i, step, charged[step-1]); !ok {
+				if line, ok = w.missed(view, i, step, w.coordinator.Charged(m.Phase, step)); !ok {
 					continue
 				}
 			}
@@ -190,11 +173,8 @@ func (w *watcher) missed(view ledger.RunView, phase, step, charges int) (line me
 	if phase == w.TrainerIndex && w.Network != nil && w.learner.StatsAt(step) == nil {
 		return line, false // the checkpoint had no history
 	}
-	then := view
-	then.Phases = slices.Clone(view.Phases[:phase+1])
-	then.Phases[phase].Charges = charges
 	var err error
-	if line.Epsilon, err = w.epsilonOf(then); err != nil {
+	if line.Epsilon, err = w.epsilonOf(afterCharges(view, phase, charges)); err != nil {
 		w.err = err
 	}
 	return line, err == nil

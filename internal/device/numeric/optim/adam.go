@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/format/floatbits"
@@ -95,8 +96,11 @@ func (a *Adam) Next(lr float32) kernel.AdamStep {
 }
 
 // MarshalState implements Optimizer.
-func (a *Adam) MarshalState() ([]byte, error) {
-	return encodeState(kindAdam, []float64{a.power1, a.power2}, a.m, a.v), nil
+func (a *Adam) MarshalState() ([]byte, error) { return slices.Concat(a.StatePieces()...), nil }
+
+// StatePieces implements Optimizer.
+func (a *Adam) StatePieces() [][]byte {
+	return statePieces(kindAdam, []float64{a.power1, a.power2}, a.m, a.v)
 }
 
 // UnmarshalState implements Optimizer.

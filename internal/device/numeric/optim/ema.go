@@ -2,6 +2,7 @@ package optim
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 )
@@ -38,8 +39,11 @@ func (e *EMA) Update(params []float32) error {
 func (e *EMA) Average() []float32 { return e.average }
 
 // MarshalState returns the average and its counter, bit for bit.
-func (e *EMA) MarshalState() ([]byte, error) {
-	return encodeState(kindEMA, []float64{e.updates}, e.average), nil
+func (e *EMA) MarshalState() ([]byte, error) { return slices.Concat(e.StatePieces()...), nil }
+
+// StatePieces are MarshalState's bytes in pieces, which are valid until the next Update.
+func (e *EMA) StatePieces() [][]byte {
+	return statePieces(kindEMA, []float64{e.updates}, e.average)
 }
 
 // UnmarshalState restores what MarshalState of an average of the same length

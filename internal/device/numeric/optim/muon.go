@@ -75,6 +75,9 @@ func (o *Muon) Step(params, grad []float32, lr float32) error {
 // MarshalState implements Optimizer.
 func (o *Muon) MarshalState() ([]byte, error) { return o.adam.MarshalState() }
 
+// StatePieces implements Optimizer.
+func (o *Muon) StatePieces() [][]byte { return o.adam.StatePieces() }
+
 // UnmarshalState implements Optimizer.
 func (o *Muon) UnmarshalState(state []byte) error { return o.adam.UnmarshalState(state) }
 

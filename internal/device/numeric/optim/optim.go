@@ -20,6 +20,8 @@ type Optimizer interface {
 	Step(params, grad []float32, lr float32) error
 	// MarshalState returns all moments and counters, bit for bit.
 	MarshalState() ([]byte, error)
+	// StatePieces are the same bytes in pieces, which are valid until the next Step.
+	StatePieces() [][]byte
 	// UnmarshalState restores what MarshalState of an optimizer of the same
 	// kind and dimension returned; on an error nothing changes.
 	UnmarshalState(state []byte) error

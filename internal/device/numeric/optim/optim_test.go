@@ -212,7 +212,7 @@ func TestSameBitsEverywhere(t *testing.T) {
 			}
 		}
 		h := fnv.New64a()
-		h.Write(encodeState(0, nil, params))
+		h.Write(slices.Concat(statePieces(0, nil, params)...))
 		h.Write(must(o.MarshalState()))
 		if h.Sum64() != want[name] {
 			t.Errorf("%s: hash %#x, want %#x", name, h.Sum64(), want[name])

@@ -2,6 +2,7 @@ package optim
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 )
@@ -32,7 +33,12 @@ func (s *SGD) Step(params, grad []float32, lr float32) error {
 }
 
 // MarshalState implements Optimizer.
-func (s *SGD) MarshalState() ([]byte, error) { return encodeState(kindSGD, nil, s.u), nil }
+func (s *SGD) MarshalState() ([]byte, error) { return slices.Concat(s.StatePieces()...), nil }
+
+// StatePieces implements Optimizer.
+func (s *SGD) StatePieces() [][]byte {
+	return statePieces(kindSGD, nil, s.u)
+}
 
 // UnmarshalState implements Optimizer.
 func (s *SGD) UnmarshalState(state []byte) error { return decodeState(state, kindSGD, nil, s.u) }

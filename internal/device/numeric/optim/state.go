@@ -31,17 +31,17 @@ func appendHeader(b []byte, k kind, scalars, vectors, dim int) []byte {
 	return binary.LittleEndian.AppendUint64(b, uint64(dim))
 }
 
-func encodeState(k kind, scalars []float64, vectors ...[]float32) []byte {
-	dim := len(vectors[0])
-	b := make([]byte, 0, headerLen+8*len(scalars)+4*dim*len(vectors))
-	b = appendHeader(b, k, len(scalars), len(vectors), dim)
+// statePieces is a state in pieces that may share the vectors' memory.
+func statePieces(k kind, scalars []float64, vectors ...[]float32) [][]byte {
+	head := appendHeader(nil, k, len(scalars), len(vectors), len(vectors[0]))
 	for _, s := range scalars {
-		b = binary.LittleEndian.AppendUint64(b, math.Float64bits(s))
+		head = binary.LittleEndian.AppendUint64(head, math.Float64bits(s))
 	}
+	pieces := [][]byte{head}
 	for _, v := range vectors {
-		b = floatbits.Append(b, v)
+		pieces = append(pieces, floatbits.View(v))
 	}
-	return b
+	return pieces
 }
 
 // decodeState fills scalars and vectors from a state of exactly their number

@@ -1,0 +1,73 @@
+package runner
+
+import (
+	"fmt"
+	"math/bits"
+	"slices"
+
+	"github.com/dploda/dploda/dp/account"
+	"github.com/dploda/dploda/dp/domain"
+	"github.com/dploda/dploda/dp/ledger"
+)
+
+// knotBits is how many leading bits of a phase's charges the accountant is asked about. The accountant's time grows with
+// the charges, so it is asked after each of the first 128 and then 64 times for each doubling.
+const knotBits = 7
+
+// spending follows the ε of a run for its progress and metrics. Between two knots ε is interpolated, which is off by less
+// than the accountant's own lattice. The end of a phase is a knot, and the statement never uses this type.
+type spending struct {
+	accountant *account.Meter
+	knots      map[string]float64 // by the events that were composed
+}
+
+func newSpending(delta float64, adjacency account.Adjacency) (*spending, error) {
+	accountant, err := account.NewMeter(delta, adjacency)
+	return &spending{accountant, map[string]float64{}}, err
+}
+
+// epsilon returns what a run was charged by this view of it.
+func (s *spending) epsilon(view ledger.RunView) (float64, error) {
+	phase := len(view.Phases) - 1
+	for phase > 0 && view.Phases[phase].Charges == 0 {
+		phase--
+	}
+	p := view.Phases[phase]
+	spacing := 1 << max(0, bits.Len(uint(p.Charges))-knotBits)
+	before := p.Charges - p.Charges%spacing
+	if before == p.Charges || p.Charges >= p.Mechanism.Steps || p.Short() {
+		return s.exact(view)
+	}
+	after := min(before+spacing, p.Mechanism.Steps)
+	low, err := s.exact(afterCharges(view, phase, before))
+	if err != nil {
+		return 0, err
+	}
+	high, err := s.exact(afterCharges(view, phase, after))
+	return low + (high-low)*float64(p.Charges-before)/float64(after-before), err
+}
+
+func (s *spending) exact(view ledger.RunView) (float64, error) {
+	cases := domain.SpentCases(view)
+	key := fmt.Sprint(cases)
+	worst, known := s.knots[key]
+	if known {
+		return worst, nil
+	}
+	for _, events := range cases {
+		g, err := s.accountant.Epsilon(events)
+		if err != nil {
+			return 0, err
+		}
+		worst = max(worst, g.Epsilon)
+	}
+	s.knots[key] = worst
+	return worst, nil
+}
+
+// afterCharges is the view of a run at the moment when a phase has so many charges.
+func afterCharges(view ledger.RunView, phase, charges int) ledger.RunView {
+	view.Phases = slices.Clone(view.Phases[:phase+1])
+	view.Phases[phase].Charges = charges
+	return view
+}
