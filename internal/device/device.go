@@ -109,8 +109,8 @@ type Memory struct {
 }
 
 // A Stream runs an executable on one group of examples, one per lane. One
-// goroutine at a time may use it, but several may set inputs of different lanes. Lanes that were not set hold zeros and row 0;
-// no lane influences another.
+// goroutine at a time may use it, but several may set inputs of different lanes, and as many as [Loaders] gives may read
+// their outputs. Lanes that were not set hold zeros and row 0; no lane influences another.
 type Stream interface {
 	// SetInput sets a lane's input in the order [C][H][W]. It stays for all
 	// following Runs.

@@ -3,6 +3,7 @@ package cuda
 import (
 	"fmt"
 	"runtime"
+	"sync"
 	"unsafe"
 
 	"github.com/dploda/dploda/internal/device"
@@ -11,23 +12,24 @@ import (
 
 // stream is the memory of one micro-batch and its queue on the GPU.
 type stream struct {
-	executable *executable
-	plan       *compiler
-	first      int // lane of the pass whose kernels are being launched
-	cuda       driver.Stream
-	in, out    transfer // what the host gives and takes
-	stale      staleInputs
-	newOutputs bool // the host does not have those of the last Run
-	held       *holding
-	taken      int64 // bytes of the GPU's memory
-	arena      driver.Address
-	gradient   driver.Address // [lanes][P] per example, [P] summed
-	scratch    driver.Address
-	graph      driver.Graph
-	lanes      lanes
-	profile    *profile // nil unless someone asked
-	lookingUp  bool     // launches only look their kernels up
-	err        error    // the first since the last method that returned one
+	executable  *executable
+	plan        *compiler
+	first       int // lane of the pass whose kernels are being launched
+	cuda        driver.Stream
+	in, out     transfer // what the host gives and takes
+	stale       staleInputs
+	newOutputs  bool       // the host does not have those of the last Run
+	downloading sync.Mutex // goroutines may ask for outputs at once
+	held        *holding
+	taken       int64 // bytes of the GPU's memory
+	arena       driver.Address
+	gradient    driver.Address // [lanes][P] per example, [P] summed
+	scratch     driver.Address
+	graph       driver.Graph
+	lanes       lanes
+	profile     *profile // nil unless someone asked
+	lookingUp   bool     // launches only look their kernels up
+	err         error    // the first since the last method that returned one
 }
 
 // transfer is locked host memory and the GPU's copy of it.

@@ -70,6 +70,8 @@ func (s *stream) keepChangedInputs() {
 }
 
 func (s *stream) downloadOutputs() error {
+	s.downloading.Lock()
+	defer s.downloading.Unlock()
 	if !s.newOutputs {
 		return nil
 	}
