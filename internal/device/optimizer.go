@@ -18,6 +18,12 @@ type Optimizer interface {
 	Download(AdamState) error
 }
 
+// A Trainer is a Stream that can take a whole step of an optimizer, and waits for its device only once.
+type Trainer interface {
+	// Train is ZeroGradient, Run, Reduce into the first partial sum, and the optimizer's Step of that one.
+	Train(Optimizer, AdamStep) error
+}
+
 // AdamStep holds the constants of one step. All devices round it as [kernel.Adam] does.
 type AdamStep = kernel.AdamStep
 

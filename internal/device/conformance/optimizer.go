@@ -62,6 +62,17 @@ func checkOptimizer(t T, dev device.Device, step device.AdamStep) {
 	stepped := gradient()
 	must(t, exe.SetTrainable(state.Weights))
 	equalBits(t, "the gradient at the new weights", stepped, gradient())
+	if trainer, ok := s.(device.Trainer); ok {
+		after := func(train func() error) []float32 {
+			end := device.AdamState{Weights: make([]float32, n), First: make([]float32, n), Second: make([]float32, n)}
+			must(t, errors.Join(o.Upload(state), train(), train(), o.Download(end)))
+			return slices.Concat(end.Weights, end.First, end.Second)
+		}
+		equalBits(t, "the state after whole steps", after(func() error { return trainer.Train(o, step) }), after(func() error {
+			s.ZeroGradient()
+			return errors.Join(s.Run(), s.Reduce(o, 0), o.Step(1, step))
+		}))
+	}
 	for i, err := range []error{s.Reduce(o, parts), o.Step(parts+1, step), f.compile(t, list).Reduce(o, 0), o.Upload(device.AdamState{}), o.Download(device.AdamState{})} {
 		if err == nil {
 			t.Fatalf("wrong call %d is not refused", i)

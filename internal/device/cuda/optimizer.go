@@ -63,25 +63,49 @@ func (s *stream) Reduce(to device.Optimizer, part int) error {
 	if !ok || o.executable != s.executable || part < 0 || part >= o.parts {
 		return device.ErrNoPartialSum
 	}
-	return s.run(func() {
-		launch(s, "add_gradient", blocks(o.size), 0, struct {
-			sum, gradient driver.Address
-			size, _       int32
-		}{o.sums + driver.Address(4*o.size*part), s.gradient, int32(o.size), 0})
-	})
+	return s.run(func() { o.add(s, part) })
 }
 
 func (o *optimizer) Step(parts int, step device.AdamStep) error {
 	if parts < 1 || parts > o.parts {
 		return device.ErrNoPartialSum
 	}
-	e := o.executable
-	return e.upload.run(func() {
-		launch(e.upload, "adam", blocks(o.size), 0, struct {
-			weights, first, second, sums driver.Address
-			size, parts                  int32
-			step                         device.AdamStep
-		}{e.weights, o.first, o.second, o.sums, int32(o.size), int32(parts), step})
-		e.packTrainable(e.upload)
+	return o.executable.upload.run(func() { o.update(o.executable.upload, parts, step) })
+}
+
+// Train implements [device.Trainer].
+func (s *stream) Train(to device.Optimizer, step device.AdamStep) error {
+	o, ok := to.(*optimizer)
+	if !ok || o.executable != s.executable {
+		return device.ErrNoPartialSum
+	}
+	if err := s.executable.checkParams(); err != nil {
+		return err
+	}
+	s.newOutputs = true
+	return s.run(func() {
+		s.check(s.driver().Clear(s.cuda, s.gradient, 4*s.executable.gradientSize()))
+		s.uploadInputs()
+		s.check(s.driver().LaunchGraph(s.graph, s.cuda))
+		o.add(s, 0)
+		o.update(s, 1, step)
 	})
+}
+
+// add puts the addition of a stream's gradient to a partial sum into that stream.
+func (o *optimizer) add(s *stream, part int) {
+	launch(s, "add_gradient", blocks(o.size), 0, struct {
+		sum, gradient driver.Address
+		size, _       int32
+	}{o.sums + driver.Address(4*o.size*part), s.gradient, int32(o.size), 0})
+}
+
+// update puts a step into a stream.
+func (o *optimizer) update(s *stream, parts int, step device.AdamStep) {
+	launch(s, "adam", blocks(o.size), 0, struct {
+		weights, first, second, sums driver.Address
+		size, parts                  int32
+		step                         device.AdamStep
+	}{o.executable.weights, o.first, o.second, o.sums, int32(o.size), int32(parts), step})
+	o.executable.packTrainable(s)
 }

@@ -109,6 +109,12 @@ func (r *Runner) Parts() int {
 // Step updates the executable's parameters by the sum that Gradient would return, which stays on the device.
 // After an error the optimizer needs an Upload.
 func (r *Runner) Step(ctx context.Context, o device.Optimizer, step device.AdamStep, n int, load Load, idle Idle) error {
+	if trainer, ok := r.streams[0].(device.Trainer); ok && r.groups(n) == 1 {
+		if err := r.fill(ctx, r.streams[0], 0, n, load, idle); err != nil {
+			return err
+		}
+		return trainer.Train(o, step)
+	}
 	if err := r.eachShard(ctx, n, load, idle, nil, func(s device.Stream, shard int) error { return s.Reduce(o, shard%r.Parts()) }); err != nil {
 		return err
 	}
@@ -132,25 +138,28 @@ func (r *Runner) eachShard(ctx context.Context, n int, load Load, idle Idle, rea
 
 // accumulate adds one group's gradient to its stream's.
 func (r *Runner) accumulate(ctx context.Context, s device.Stream, group, n int, load Load, idle Idle, read Read) error {
+	if err := r.fill(ctx, s, group, n, load, idle); err != nil {
+		return err
+	}
+	if err := s.Run(); err != nil || read == nil {
+		return err
+	}
+	first, last := r.span(group, n)
+	return readAll(s, first, last, read)
+}
+
+// fill sets all lanes of a stream for one group.
+func (r *Runner) fill(ctx context.Context, s device.Stream, group, n int, load Load, idle Idle) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	first, last := r.span(group, n)
-	if err := device.EachLane(r.lanes, r.loaders, func(_, lane int) error {
+	return device.EachLane(r.lanes, r.loaders, func(_, lane int) error {
 		if i := first + lane; i < last {
 			return load(s, lane, i)
 		}
 		return idle(s, lane)
-	}); err != nil {
-		return err
-	}
-	if err := s.Run(); err != nil {
-		return err
-	}
-	if read == nil {
-		return nil
-	}
-	return readAll(s, first, last, read)
+	})
 }
 
 func readAll(s device.Stream, first, last int, read Read) error {
