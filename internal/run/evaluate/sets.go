@@ -13,8 +13,8 @@ import (
 	"github.com/dploda/dploda/internal/format/floatbits"
 )
 
-// preloadBytes bounds the pixels that a worker holds. A default run's fit.
-const preloadBytes = 64 << 20
+// preloadBytes bounds the pixels that a worker holds. A default run's fit, also in colour.
+const preloadBytes = 128 << 20
 
 // Preload chooses the sets that all workers get once, as the phase's parameters. The others are sent
 // batch by batch in every epoch.

@@ -74,7 +74,7 @@ func TestPreloadTakesTheLargestSetsThatFitTogether(t *testing.T) {
 		t.Fatal(err)
 	}
 	sets := map[string]dataset.Dataset{}
-	for name, n := range map[string]int{"a": 65, "b": 10, "c": 60, "d": 4} {
+	for name, n := range map[string]int{"a": 129, "b": 10, "c": 124, "d": 4} {
 		sets[name] = Subset{mebibyte, make([]int, n)}
 	}
 	if got := slices.Sorted(maps.Keys(Preload(sets))); !slices.Equal(got, []string{"c", "d"}) {
