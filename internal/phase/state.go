@@ -38,7 +38,13 @@ func (f Fields) SetState(state []byte) error {
 		return fmt.Errorf("the state has %d bytes, and this run's has %d", len(state), size)
 	}
 	for _, field := range f {
-		n, err := binary.Decode(state, binary.LittleEndian, field)
+		n := binary.Size(field)
+		var err error
+		if values, ok := field.([]float32); ok {
+			err = floatbits.Read(values, state[:n])
+		} else {
+			_, err = binary.Decode(state, binary.LittleEndian, field)
+		}
 		if err != nil {
 			return err
 		}

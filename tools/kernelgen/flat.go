@@ -237,36 +237,42 @@ func (t *target) adam(op, name string, at func(pointer string, off int) string, 
 	}})
 }
 
-// addRows writes the kernel of rowsArgs. R8 and R9 address 16 columns of dst and of the matrix.
+// addRows writes the kernel of rowsArgs. R8 and R9 address the next columns of dst and of the matrix. It takes three
+// groups of 16 at a time while it can, so that no addition waits for the one before it.
 func (t *target) addRows() {
 	t.open("addRows", "addRows", key{})
 	for _, f := range [][2]string{{"dst", "R8"}, {"matrix", "R9"}, {"n", "R10"}, {"row", "BX"}} {
 		t.p("MOVQ rowsArgs_%s(DI), %s", f[0], f[1])
 	}
-	parts, weight, product := 64/t.width, t.v(2), t.v(3)
-	t.label("columns")
-	t.p("MOVQ R9, AX")
-	t.p("MOVQ rowsArgs_weights(DI), DX")
-	t.p("MOVQ rowsArgs_rows(DI), CX")
-	for i := range parts {
-		t.p("VMOVUPS %d(R8), %s", i*t.width, t.v(i))
+	for _, groups := range []int{3, 1} {
+		parts, weight, product := groups*64/t.width, t.v(6), t.v(7)
+		t.label(fmt.Sprint("columns", groups))
+		t.p("CMPQ R10, $%d", groups)
+		t.p("JLT done%d", groups)
+		t.p("MOVQ R9, AX")
+		t.p("MOVQ rowsArgs_weights(DI), DX")
+		t.p("MOVQ rowsArgs_rows(DI), CX")
+		for i := range parts {
+			t.p("VMOVUPS %d(R8), %s", i*t.width, t.v(i))
+		}
+		t.label(fmt.Sprint("row", groups))
+		t.p("VBROADCASTSS (DX), %s", weight)
+		for i := range parts {
+			t.p("VMULPS %d(AX), %s, %s", i*t.width, weight, product)
+			t.p("VADDPS %s, %s, %[1]s", t.v(i), product)
+		}
+		t.p("ADDQ BX, AX")
+		t.p("ADDQ $4, DX")
+		t.p("DECQ CX")
+		t.p("JNZ row%d", groups)
+		for i := range parts {
+			t.p("VMOVUPS %s, %d(R8)", t.v(i), i*t.width)
+		}
+		t.p("ADDQ $%d, R8", 64*groups)
+		t.p("ADDQ $%d, R9", 64*groups)
+		t.p("SUBQ $%d, R10", groups)
+		t.p("JMP columns%d", groups)
+		t.label(fmt.Sprint("done", groups))
 	}
-	t.label("row")
-	t.p("VBROADCASTSS (DX), %s", weight)
-	for i := range parts {
-		t.p("VMULPS %d(AX), %s, %s", i*t.width, weight, product)
-		t.p("VADDPS %s, %s, %[1]s", t.v(i), product)
-	}
-	t.p("ADDQ BX, AX")
-	t.p("ADDQ $4, DX")
-	t.p("DECQ CX")
-	t.p("JNZ row")
-	for i := range parts {
-		t.p("VMOVUPS %s, %d(R8)", t.v(i), i*t.width)
-	}
-	t.p("ADDQ $64, R8")
-	t.p("ADDQ $64, R9")
-	t.p("DECQ R10")
-	t.p("JNZ columns")
 	t.end()
 }

@@ -2,6 +2,7 @@ package mixture
 
 import (
 	"encoding/json"
+	"slices"
 
 	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/method/mixture/finding"
@@ -22,14 +23,23 @@ func (m *model) findingTerms(x sample) []float32 {
 	return append(m.dct.Forward(x[thumbnailName]), x[tokenmap.Name]...)
 }
 
-// unexplained returns an image's finding terms less those of its component's and class's mean. The mean is first given
+// codeTerms returns a code's finding terms.
+func (m *model) codeTerms(code []float32) []float32 { return m.findingTerms(m.decode(code)) }
+
+// mapTerms returns those of its map of tokens alone, which take a fraction of the time.
+func (m *model) mapTerms(code []float32) []float32 {
+	b := m.blocks[slices.IndexFunc(m.blocks, func(b *block) bool { return b.name == tokenmap.Name })]
+	return b.decode(b.of(code))
+}
+
+// unexplained returns an image's terms less those of its component's and class's mean. The mean is first given
 // the image's pose.
-func (m *model) unexplained(code []float32, component, class int) []float32 {
+func (m *model) unexplained(code []float32, component, class int, termsOf func(code []float32) []float32) []float32 {
 	mean := make([]float32, len(code))
 	m.addMean(mean, 1, component, class)
 	copy(mean[m.Shape[0]+1:layout.Leading(m.Shape[0])], code[m.Shape[0]+1:])
-	terms := m.findingTerms(m.decode(code))
-	linalg.AddScaled(terms, -1, m.findingTerms(m.decode(mean)))
+	terms := termsOf(code)
+	linalg.AddScaled(terms, -1, termsOf(mean))
 	return terms
 }
 

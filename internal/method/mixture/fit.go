@@ -115,9 +115,9 @@ func (f *fit) contribute(x []float32, class int, labels attributes.Row, group fu
 	case clusterStage:
 		linalg.AddScaled(group(k), 1, latent)
 	case detectorStage:
-		f.search.AddDetections(group(0), f.unexplained(x, k, class), class)
+		f.search.AddDetections(group(0), f.unexplained(x, k, class, f.mapTerms), class)
 	case findingStage:
-		f.search.AddFinding(group(class), f.unexplained(x, k, class), class)
+		f.search.AddFinding(group(class), f.unexplained(x, k, class, f.codeTerms), class)
 	default:
 		if f.addMean(x, -1, k, class); f.stage() > effectStage && !f.effects.Empty() {
 			linalg.AddScaled(x, -1, f.effects.Predict(class, labels)[:len(x)])

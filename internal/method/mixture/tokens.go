@@ -2,7 +2,6 @@ package mixture
 
 import (
 	"encoding/json"
-	"sync"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/numeric/linalg"
@@ -35,9 +34,6 @@ func openTokens(_ spec, settings json.RawMessage) *block {
 		ranks[i] = (layout.Frequency(i/s.Channels, s.Grid[0], s.Grid[1]) + 0.25) * linalg.Sqrt(float32(i%s.Channels+8))
 	}
 	order := floatsOf(argsort(ranks)[:min(s.Len(), maxTerms)])
-	var fit sync.Once
-	var shared *tokenmap.Projection
-	var err error
 	return &block{
 		subject: "maps of tokens", terms: len(order), weight: 1,
 		tensors: []safetensors.Tensor{tensor("token_order", order), tensor("grid", floatsOf(s.Grid[:]))},
@@ -46,11 +42,10 @@ func openTokens(_ spec, settings json.RawMessage) *block {
 			scatter(tokenMap, order, linalg.Scaled(side, terms))
 			return tokenMap
 		},
-		network: func(r *phase.Run, fitted bool) (statistics.Network, error) {
+		network: func(r *phase.Run, fitted bool) (_ statistics.Network, err error) {
 			p := tokenmap.NewProjection(s, r.Encoder.Width, s.Grid)
 			if fitted {
-				fit.Do(func() { shared, err = p, p.Fit(r.Encoder, r.Base.Codec().Image, s.Grid, tokenmap.WholeBox) })
-				p = shared
+				p, err = tokenmap.WholeProjection(s, r.Encoder, r.Base.Codec().Image)
 			}
 			return tokenmap.View{Layers: s.Layers, Grid: s.Grid, Box: tokenmap.WholeBox, Head: func(g *statistics.Graph, net *vit.Network) device.Value {
 				return s.Transform(g, p.Project(g, net))

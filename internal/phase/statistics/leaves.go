@@ -1,6 +1,7 @@
 package statistics
 
 import (
+	"math"
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
@@ -17,9 +18,14 @@ func DeadLeaves(s device.Shape, random *draws.Stream) []float32 {
 	for disc := range discs {
 		y, x, squaredRadius := random.Intn(s.H), random.Intn(s.W), 2*area/(1+8*disc)
 		random.Normals(z)
-		for i := range area {
-			for c := 0; c < s.C && (i/s.W-y)*(i/s.W-y)+(i%s.W-x)*(i%s.W-x) < squaredRadius; c++ {
-				image[c*area+i] = light + float32(contrast*(z[s.C]+z[c]/3))
+		for row := range s.H {
+			left := squaredRadius - (row-y)*(row-y)
+			if left <= 0 {
+				continue
+			}
+			reach := int(math.Sqrt(float64(left - 1)))
+			for c := range s.C {
+				linalg.Fill(image[c*area+row*s.W:][max(x-reach, 0):min(x+reach+1, s.W)], light+float32(contrast*(z[s.C]+z[c]/3)))
 			}
 		}
 	}

@@ -66,9 +66,13 @@ func (v *Variation) addSpot(image []float32, random *draws.Stream) {
 	h, w := v.shape.H, v.shape.W
 	y, x := float32(random.Uniform(0.15, 0.85)*float64(h)), float32(random.Uniform(0.15, 0.85)*float64(w))
 	width, spot := float32(random.Uniform(0.02, 0.08))*float32(max(h, w)), make([]float32, h*w)
+	const far = 40 // the squared distance, in widths, from which the spot is flat
+	linalg.Fill(spot, linalg.Exp(-far/2))
 	for i := range spot {
 		dy, dx := (float32(i/w)-y)/width, (float32(i%w)-x)/width
-		spot[i] = linalg.Exp(-min(float32(dy*dy)+float32(dx*dx), 40) / 2)
+		if square := float32(dy*dy) + float32(dx*dx); square < far {
+			spot[i] = linalg.Exp(-square / 2)
+		}
 	}
 	light := float32(0.5 * random.Normal())
 	for plane := range slices.Chunk(image, len(spot)) {

@@ -30583,25 +30583,61 @@ TEXT addRowsAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ rowsArgs_n(DI), R10
 	MOVQ rowsArgs_row(DI), BX
 
-columns:
+columns3:
+	CMPQ R10, $3
+	JLT done3
+	MOVQ R9, AX
+	MOVQ rowsArgs_weights(DI), DX
+	MOVQ rowsArgs_rows(DI), CX
+	VMOVUPS 0(R8), Z0
+	VMOVUPS 64(R8), Z1
+	VMOVUPS 128(R8), Z2
+
+row3:
+	VBROADCASTSS (DX), Z6
+	VMULPS 0(AX), Z6, Z7
+	VADDPS Z0, Z7, Z0
+	VMULPS 64(AX), Z6, Z7
+	VADDPS Z1, Z7, Z1
+	VMULPS 128(AX), Z6, Z7
+	VADDPS Z2, Z7, Z2
+	ADDQ BX, AX
+	ADDQ $4, DX
+	DECQ CX
+	JNZ row3
+	VMOVUPS Z0, 0(R8)
+	VMOVUPS Z1, 64(R8)
+	VMOVUPS Z2, 128(R8)
+	ADDQ $192, R8
+	ADDQ $192, R9
+	SUBQ $3, R10
+	JMP columns3
+
+done3:
+
+columns1:
+	CMPQ R10, $1
+	JLT done1
 	MOVQ R9, AX
 	MOVQ rowsArgs_weights(DI), DX
 	MOVQ rowsArgs_rows(DI), CX
 	VMOVUPS 0(R8), Z0
 
-row:
-	VBROADCASTSS (DX), Z2
-	VMULPS 0(AX), Z2, Z3
-	VADDPS Z0, Z3, Z0
+row1:
+	VBROADCASTSS (DX), Z6
+	VMULPS 0(AX), Z6, Z7
+	VADDPS Z0, Z7, Z0
 	ADDQ BX, AX
 	ADDQ $4, DX
 	DECQ CX
-	JNZ row
+	JNZ row1
 	VMOVUPS Z0, 0(R8)
 	ADDQ $64, R8
 	ADDQ $64, R9
-	DECQ R10
-	JNZ columns
+	SUBQ $1, R10
+	JMP columns1
+
+done1:
 	VZEROUPPER
 	RET
 

@@ -62,24 +62,41 @@ func SinCos(x float64) (sin, cos float64) {
 	if !(x >= -1e5 && x <= 1e5) {
 		return math.NaN(), math.NaN()
 	}
-	// Cody-Waite reduction by multiples of pi/2; the first two parts have 33 bits.
+	r, quadrant := reduce(x)
+	return sine(r, quadrant), sine(r, quadrant+1)
+}
+
+// Cos is the second result of SinCos, in half the time.
+func Cos(x float64) float64 {
+	if !(x >= -1e5 && x <= 1e5) {
+		return math.NaN()
+	}
+	r, quadrant := reduce(x)
+	return sine(r, quadrant+1)
+}
+
+// reduce takes a multiple of pi/2 off x, as Cody and Waite do. The first two parts of pi/2 have 33 bits.
+func reduce(x float64) (r float64, quadrant int) {
 	const (
 		hi  = 1.57079632673412561417e+00
 		mid = 6.07710050630396597660e-11
 		lo  = 2.02226624879595063154e-21
 	)
 	k := math.Floor(float64(x*(2/math.Pi)) + 0.5)
-	r := ((x - float64(k*hi)) - float64(k*mid)) - float64(k*lo)
-	s, c := sinSeries(r), cosSeries(r)
-	switch int(k) & 3 {
+	return ((x - float64(k*hi)) - float64(k*mid)) - float64(k*lo), int(k)
+}
+
+// sine is that of r + quadrant·pi/2.
+func sine(r float64, quadrant int) float64 {
+	switch quadrant & 3 {
 	case 0:
-		return s, c
+		return sinSeries(r)
 	case 1:
-		return c, -s
+		return cosSeries(r)
 	case 2:
-		return -s, -c
+		return -sinSeries(r)
 	}
-	return -c, s
+	return -cosSeries(r)
 }
 
 // sinSeries is the Taylor polynomial of degree 19 for |r| <= pi/4.

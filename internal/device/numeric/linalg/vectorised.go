@@ -19,10 +19,13 @@ func Sum(x []float32) (sum float32) {
 	var lanes [kernel.Lanes]float32
 	whole := len(x) / kernel.Lanes
 	kernel.PlaneSums(kernel.Extent{C: 1, H: 1, W: whole}, lanes[:], 0, kernel.View{Data: x})
-	for _, part := range [][]float32{lanes[:], x[whole*kernel.Lanes:]} {
-		for _, v := range part {
-			sum += v
-		}
+	return addUp(addUp(0, lanes[:]), x[whole*kernel.Lanes:])
+}
+
+// addUp adds the values to sum in their order.
+func addUp(sum float32, values []float32) float32 {
+	for _, v := range values {
+		sum += v
 	}
 	return sum
 }
@@ -36,25 +39,27 @@ func Inner(a, b []float32) float32 {
 	kernel.LaneProduct(lanes[:], a, b, &kernel.ProductSpec{
 		A: origin, B: origin, DstO: origin, DstT: origin, Rows: 1, Cols: whole, APix: kernel.Lanes, BPix: kernel.Lanes,
 	}, false)
-	return Sum(lanes[:]) + Dot(a[whole*kernel.Lanes:], b[whole*kernel.Lanes:])
+	return addUp(0, lanes[:]) + Dot(a[whole*kernel.Lanes:], b[whole*kernel.Lanes:])
 }
+
+// matVecRows is how many rows MatVec takes at once, so that their chains overlap.
+const matVecRows = 6
 
 // MatVec returns the [Inner] of x with each row of a matrix. The length of x is a multiple of 16.
 func MatVec(matrix, x []float32) []float32 {
-	const block = 6 // rows whose chains overlap
-	var rows, sums [block]int32
+	var rows, sums [matVecRows]int32
 	for i := range rows {
 		rows[i], sums[i] = int32(i*len(x)), int32(i*kernel.Lanes)
 	}
-	var lanes [block * kernel.Lanes]float32
+	var lanes [matVecRows * kernel.Lanes]float32
 	y := make([]float32, 0, len(matrix)/len(x))
-	for part := range slices.Chunk(matrix, block*len(x)) {
+	for part := range slices.Chunk(matrix, matVecRows*len(x)) {
 		n := len(part) / len(x)
 		kernel.LaneProduct(lanes[:], x, part, &kernel.ProductSpec{
 			A: origin, B: rows[:n], DstO: origin, DstT: sums[:n], Rows: 1, Cols: len(x) / kernel.Lanes, APix: kernel.Lanes, BPix: kernel.Lanes,
 		}, false)
 		for _, at := range sums[:n] {
-			y = append(y, Sum(lanes[at:][:kernel.Lanes]))
+			y = append(y, addUp(0, lanes[at:][:kernel.Lanes]))
 		}
 	}
 	return y

@@ -52,8 +52,9 @@ func Bytes(s device.Shape) int { return 20 * Bands(s) }
 
 // Detect returns the best blob of each band, among the bright and among the dark ones of each opponent channel.
 func Detect(image []float32, s device.Shape) (blobs []Blob) {
+	c := newCircles(s)
 	for _, weights := range opponents[s.C] {
-		c := newCircles(linalg.Combine(image, weights), s)
+		c.load(linalg.Combine(image, weights))
 		var bright, dark []Blob
 		for scale := range scales(s) {
 			c.measure(radiusAt(float32(scale)))
@@ -79,61 +80,65 @@ var cosines = [...]float32{1, 0.924, 0.707, 0.383, 0, -0.383, -0.707, -0.924, -1
 
 // circles measures the circles of one radius around all pixels of a plane at once.
 type circles struct {
-	h, w, margin, stride int
-	radius               float32
-	padded               []float32 // the plane, with its edges repeated
-	step, mean, squares  []float32 // at y·stride + x
+	h, w, margin, stride    int
+	radius                  float32
+	padded                  []float32 // the plane, with its edges repeated
+	mean, deviation, scores []float32 // of each pixel's steps
 }
 
 // halfWidth returns the distance from a circle at which the inner and the outer pixel are read.
 func halfWidth(radius float32) float32 { return max(1.2, radius/5) }
 
-func newCircles(plane []float32, s device.Shape) *circles {
+func newCircles(s device.Shape) *circles {
 	largest := radiusAt(float32(scales(s) - 1))
 	c := &circles{h: s.H, w: s.W, margin: round(largest + halfWidth(largest))}
 	c.stride = s.W + 2*c.margin
-	for y := -c.margin; y < s.H+c.margin; y++ {
-		for x := -c.margin; x < s.W+c.margin; x++ {
-			c.padded = append(c.padded, plane[min(max(y, 0), s.H-1)*s.W+min(max(x, 0), s.W-1)])
-		}
-	}
-	n := (s.H-1)*c.stride + s.W
-	c.step, c.mean, c.squares = make([]float32, n), make([]float32, n), make([]float32, n)
+	c.padded = make([]float32, (s.H+2*c.margin)*c.stride)
+	c.mean, c.deviation, c.scores = make([]float32, s.H*s.W), make([]float32, s.H*s.W), make([]float32, s.H*s.W)
 	return c
+}
+
+func (c *circles) load(plane []float32) {
+	for y := range c.h + 2*c.margin {
+		from, to := plane[min(max(y-c.margin, 0), c.h-1)*c.w:][:c.w], c.padded[y*c.stride:][:c.stride]
+		linalg.Fill(to[:c.margin], from[0])
+		copy(to[c.margin:], from)
+		linalg.Fill(to[c.margin+c.w:], from[c.w-1])
+	}
 }
 
 func (c *circles) measure(radius float32) {
 	const n = len(cosines)
-	c.radius = radius
-	clear(c.mean)
-	clear(c.squares)
+	var inner, outer [n]int32
 	for i, cosine := range cosines {
-		at := func(distance float32) []float32 {
-			return c.padded[(c.margin+round(distance*cosines[(i+n/4)%n]))*c.stride+c.margin+round(distance*cosine):][:len(c.step)]
+		at := func(distance float32) int32 {
+			return int32((c.margin+round(distance*cosines[(i+n/4)%n]))*c.stride + c.margin + round(distance*cosine))
 		}
-		linalg.WeightedSum(c.step, 1, at(radius-halfWidth(radius)), -1, at(radius+halfWidth(radius)))
-		linalg.AddScaled(c.mean, 1/float32(n), c.step)
-		linalg.AddMultiplied(c.squares, c.step, c.step)
+		inner[i], outer[i] = at(radius-halfWidth(radius)), at(radius+halfWidth(radius))
+	}
+	c.radius = radius
+	for y := range c.h {
+		linalg.Differences(c.mean[y*c.w:][:c.w], c.deviation[y*c.w:], c.padded[y*c.stride:], inner[:], outer[:])
 	}
 }
 
-// best returns the circle with the highest score for steps times sign.
-func (c *circles) best(sign float32) (b Blob) {
-	score := func(i int) float32 {
-		variance := float32(c.squares[i]/float32(len(cosines))) - float32(c.mean[i]*c.mean[i])
-		return float32(sign*c.mean[i]) - float32(evenness*linalg.Sqrt(max(variance, 0)))
+// best returns the circle with the highest positive score for steps times sign. Its centre is not on the plane's border.
+func (c *circles) best(sign float32) Blob {
+	linalg.WeightedSum(c.scores, sign, c.mean, -evenness, c.deviation)
+	clear(c.scores[:c.w])
+	clear(c.scores[(c.h-1)*c.w:])
+	for y := range c.h {
+		c.scores[y*c.w], c.scores[(y+1)*c.w-1] = 0, 0
 	}
-	for y := 1; y < c.h-1; y++ {
-		for x := 1; x < c.w-1; x++ {
-			i := y*c.stride + x
-			if sign*c.mean[i] <= b.Score || score(i) <= b.Score {
-				continue
-			}
-			b.Score, b.Contrast, b.Radius = score(i), sign*c.mean[i], c.radius
-			b.Y, b.X = float32(y)+vertex(score(i-c.stride), b.Score, score(i+c.stride)), float32(x)+vertex(score(i-1), b.Score, score(i+1))
-		}
+	i := linalg.ArgMax(c.scores)
+	if c.scores[i] <= 0 {
+		return Blob{}
 	}
-	return b
+	score := func(i int) float32 { return float32(sign*c.mean[i]) - float32(evenness*c.deviation[i]) }
+	return Blob{
+		Y: float32(i/c.w) + vertex(score(i-c.w), score(i), score(i+c.w)), X: float32(i%c.w) + vertex(score(i-1), score(i), score(i+1)),
+		Radius: c.radius, Contrast: sign * c.mean[i], Score: score(i),
+	}
 }
 
 // vertex returns where the parabola through three consecutive values peaks, within half a step of the middle one.

@@ -26,15 +26,12 @@ const bumpWidth, minBumpCells = 0.07, 0.55
 func bump(grid [2]int, place [2]float32) (terms []float32) {
 	var axes [2][]float32
 	for axis, n := range grid {
-		axes[axis] = make([]float32, n)
-		width := max(bumpWidth*float32(n), minBumpCells)
-		for i := range n {
+		heights, width := make([]float32, n), max(bumpWidth*float32(n), minBumpCells)
+		for i := range heights {
 			z := (float32(i) + 0.5 - float32((place[axis]+1)*float32(n)/2)) / width
-			height := linalg.Exp(max(-z*z/2, -30))
-			for k := range n {
-				axes[axis][k] += float32(height * dct.Basis(k, i, n))
-			}
+			heights[i] = linalg.Exp(max(-z*z/2, -30))
 		}
+		axes[axis] = linalg.Apply(dct.Matrix(n), heights)
 	}
 	for _, v := range axes[0] {
 		terms = append(terms, linalg.Scaled(v, axes[1])...)

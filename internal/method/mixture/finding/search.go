@@ -71,9 +71,9 @@ func (s Search) detect(tokenMap []float32, class int) (best place, token []float
 
 // AddDetections adds a token for each class, weighted so that the sum contrasts that class with all others.
 // Tokens are relative to their map, or unusual images would seem to have every finding.
-func (s Search) AddDetections(dst, terms []float32, own int) {
-	defer clear(terms)
-	tokenMap, n := terms[s.Image.Len():], s.Map.Channels
+func (s Search) AddDetections(dst, tokenMap []float32, own int) {
+	defer clear(tokenMap)
+	n := s.Map.Channels
 	scale := linalg.Sqrt(float32(len(tokenMap)/n)) / linalg.Norm(tokenMap[n:])
 	for class, share := range s.Shares {
 		weight := -share

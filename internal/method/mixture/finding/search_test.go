@@ -34,8 +34,9 @@ func TestASearchFindsABumpInItsClassAlone(t *testing.T) {
 		return e
 	}
 	linalg.Fill(f.Shares, 0.5)
+	detections := func(dst, terms []float32, class int) { f.AddDetections(dst, terms[s.Image.Len():], class) }
 	for range 5 {
-		f.MoveDetectors(estimate(1, len(f.Detectors), DetectionRadius, f.AddDetections).Mean(0, 1))
+		f.MoveDetectors(estimate(1, len(f.Detectors), DetectionRadius, detections).Mean(0, 1))
 	}
 	f.SetFindings(estimate(2, s.Len()+1, Radius, f.AddFinding))
 	n, got := s.Map.Channels+1, f.Findings[s.Len():]

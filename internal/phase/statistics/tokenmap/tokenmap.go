@@ -52,24 +52,26 @@ func WholeBox(*draws.Stream) []float32 { return []float32{0, 0, 1, 1} }
 
 // cosines are the DCT's basis at the centres of a grid within a box: [token][frequency].
 func (s Shape) cosines(box []float32, grid [2]int) (matrix []float32) {
-	var axes [2][][]float32
+	var axes [2][]float32 // [token along the axis][frequency]
 	for axis, n := range s.Grid {
+		axes[axis] = make([]float32, 0, grid[axis]*n)
 		for i := range grid[axis] {
-			at, values := float64(box[axis]+box[2+axis]*(float32(i)+0.5)/float32(grid[axis])), make([]float32, n)
-			for k := range values {
-				_, cos := fmath.SinCos(math.Pi * float64(k) * at)
-				values[k] = float32(cos) * linalg.Sqrt(float32(min(k+1, 2))/float32(n))
+			at := float64(box[axis] + box[2+axis]*(float32(i)+0.5)/float32(grid[axis]))
+			for k := range n {
+				axes[axis] = append(axes[axis], float32(fmath.Cos(math.Pi*float64(k)*at))*linalg.Sqrt(float32(min(k+1, 2))/float32(n)))
 			}
-			axes[axis] = append(axes[axis], values)
 		}
 	}
-	matrix = make([]float32, 0, grid[0]*grid[1]*s.Grid[0]*s.Grid[1])
-	for _, down := range axes[0] {
-		for _, across := range axes[1] {
+	matrix = make([]float32, len(axes[0])*len(axes[1]))
+	rest := matrix
+	for down := range slices.Chunk(axes[0], s.Grid[0]) {
+		for across := range slices.Chunk(axes[1], s.Grid[1]) {
 			for _, v := range down {
-				for _, u := range across {
-					matrix = append(matrix, v*u)
+				row := rest[:len(across)]
+				for j, u := range across {
+					row[j] = v * u
 				}
+				rest = rest[len(across):]
 			}
 		}
 	}

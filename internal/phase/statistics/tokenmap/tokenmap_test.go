@@ -1,6 +1,8 @@
 package tokenmap
 
 import (
+	"errors"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -25,5 +27,18 @@ func TestACropOfAMapHasTheTokensAtItsPlaces(t *testing.T) {
 	want := slices.Concat(tokens[9*s.Channels:12*s.Channels], tokens[15*s.Channels:18*s.Channels])
 	if linalg.AddScaled(got, -1, want); !(linalg.Norm(got) < 1e-5*linalg.Norm(want)) {
 		t.Errorf("tokens of norm %v are off by %v", linalg.Norm(want), linalg.Norm(got))
+	}
+}
+
+// Stored runs fitted the whole image's view as any other, with a pass of the encoder of its own.
+func TestTheWholeProjectionIsThatOfTheWholeBox(t *testing.T) {
+	encoder, image := vit.Random(1), device.Shape{C: 1, H: 16, W: 21}
+	for _, encoder.Int8 = range []bool{false, true} {
+		s := ShapeOf(encoder, image)
+		want := NewProjection(s, encoder.Width, s.Grid)
+		got, err := WholeProjection(s, encoder, image)
+		if err = errors.Join(err, want.Fit(encoder, image, s.Grid, WholeBox)); err != nil || !reflect.DeepEqual(got, want) || slices.Max(got.Offsets) == 0 {
+			t.Errorf("in 8 bits %v, they differ or have no offsets: %v", encoder.Int8, err)
+		}
 	}
 }

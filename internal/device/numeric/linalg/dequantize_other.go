@@ -1,5 +1,0 @@
-//go:build !amd64
-
-package linalg
-
-func dequantizeVectors([]float32, []uint8, float32) (done int) { return 0 }
