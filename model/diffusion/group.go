@@ -14,18 +14,23 @@ import (
 // ErrNotNumbers says that no image comes of a network, whatever noise it begins with.
 var ErrNotNumbers = errors.New("holds values that are not numbers; its weights are damaged or it diverged in training")
 
-// group samples one image per lane on one goroutine.
+// group samples one image per lane of a stream.
 type group struct {
 	s       *Sampler
 	d       *Denoiser
 	steps   []Step
 	draws   *draws.Draws
-	stream  draws.Stream // scratch: one after another
 	adapted device.Stream
 	base    device.Stream // nil: adapted throughout
 	lanes   []lane
-	pixels  []float32
+	loaders []loader
 	bytes   []uint8
+}
+
+// loader is the scratch of one of the goroutines that share a group's lanes.
+type loader struct {
+	stream draws.Stream
+	pixels []float32
 }
 
 // lane is one image under way.
@@ -43,7 +48,10 @@ func newGroup(s *Sampler, d *Denoiser, steps []Step) (*group, error) {
 	n := grid.Len()
 	g := &group{
 		s: s, d: d, steps: steps, draws: draws.New(s.Key), lanes: make([]lane, d.Lanes),
-		pixels: make([]float32, n), bytes: make([]uint8, s.Codec.Size()),
+		loaders: make([]loader, max(1, s.Loaders)), bytes: make([]uint8, s.Codec.Size()),
+	}
+	for i := range g.loaders {
+		g.loaders[i].pixels = make([]float32, n)
 	}
 	for i := range g.lanes {
 		g.lanes[i] = lane{
@@ -64,10 +72,8 @@ func newGroup(s *Sampler, d *Denoiser, steps []Step) (*group, error) {
 
 // sample draws the images of at most one request per lane.
 func (g *group) sample(ctx context.Context, requests []Request, out func(lane int, image []uint8)) error {
-	for i, r := range requests {
-		if err := g.begin(&g.lanes[i], r); err != nil {
-			return err
-		}
+	if err := g.eachLane(len(requests), func(w *loader, j int) error { return g.begin(w, &g.lanes[j], requests[j]) }); err != nil {
+		return err
 	}
 	for i := range g.lanes[0].steps {
 		if err := ctx.Err(); err != nil {
@@ -76,30 +82,32 @@ func (g *group) sample(ctx context.Context, requests []Request, out func(lane in
 		if err := g.predict(i, requests); err != nil {
 			return err
 		}
-		for j, r := range requests {
-			if err := g.advance(&g.lanes[j], r, i); err != nil {
-				return err
-			}
+		if err := g.eachLane(len(requests), func(w *loader, j int) error { return g.advance(w, &g.lanes[j], requests[j], i) }); err != nil {
+			return err
 		}
 	}
 	return g.finish(ctx, len(requests), out)
 }
 
+func (g *group) eachLane(n int, do func(w *loader, lane int) error) error {
+	return device.EachLane(n, len(g.loaders), func(goroutine, lane int) error { return do(&g.loaders[goroutine], lane) })
+}
+
 // begin fills a lane with pure noise or the request's noised start, and gives it its steps.
-func (g *group) begin(l *lane, r Request) (err error) {
+func (g *group) begin(w *loader, l *lane, r Request) (err error) {
 	x := l.x[:g.s.Codec.Grid().Len()]
-	g.draws.Open(&g.stream, r.Index, 0, draws.Start).Normals(x)
+	g.draws.Open(&w.stream, r.Index, 0, draws.Start).Normals(x)
 	if l.steps = g.steps; r.Start == nil {
 		return nil
 	}
-	g.s.Codec.Expand(g.pixels, r.Start)
+	g.s.Codec.Expand(w.pixels, r.Start)
 	if r.From < 0 {
-		g.s.Codec.Unshuffle(x, g.pixels)
+		g.s.Codec.Unshuffle(x, w.pixels)
 		l.steps = nil
 		return nil
 	}
 	from := max(r.From, g.s.Steps-1)
-	g.s.Codec.Unshuffle(l.z, g.pixels)
+	g.s.Codec.Unshuffle(l.z, w.pixels)
 	AddNoise(x, l.z, x, g.s.Tables.Signal[from], g.s.Tables.Noise[from])
 	l.steps, err = stepsAt(g.s.Tables, g.s.Kind, timesFrom(g.s.Tables, from, g.s.Steps, g.s.EndNoise), g.s.Eta)
 	return err
@@ -116,9 +124,10 @@ func (g *group) finish(ctx context.Context, lanes int, out func(lane int, image 
 		}
 		return g.s.Decoder.Decode(ctx, latents, out)
 	}
+	pixels := g.loaders[0].pixels
 	for i := range lanes {
-		g.s.Codec.Shuffle(g.pixels, g.lanes[i].x[:n])
-		g.bytes = Quantize(g.bytes[:0], g.s.Codec.Reduce(g.pixels), g.s.Unrounded)
+		g.s.Codec.Shuffle(pixels, g.lanes[i].x[:n])
+		g.bytes = Quantize(g.bytes[:0], g.s.Codec.Reduce(pixels), g.s.Unrounded)
 		out(i, g.bytes)
 	}
 	return nil
@@ -154,27 +163,22 @@ func (g *group) predict(step int, requests []Request) error {
 // evaluate runs the network with the requests' conditions or with none.
 func (g *group) evaluate(stream device.Stream, step int, requests []Request, conditional bool) error {
 	n := g.s.Codec.Grid().Len()
-	for i, r := range requests {
-		l := &g.lanes[i]
-		class := g.d.NoLabel
+	err := g.eachLane(len(requests), func(_ *loader, i int) error {
+		l, class := &g.lanes[i], g.d.NoLabel
 		clear(l.x[n:])
 		if conditional {
-			class = r.Class
-			copy(l.x[n:], r.Prototype)
+			class = requests[i].Class
+			copy(l.x[n:], requests[i].Prototype)
 		}
-		if err := g.setInputs(stream, i, l.steps[step].Timestep, class); err != nil {
-			return err
-		}
+		return g.setInputs(stream, i, l.steps[step].Timestep, class)
+	})
+	if err == nil {
+		err = stream.Run()
 	}
-	if err := stream.Run(); err != nil {
+	if err != nil {
 		return err
 	}
-	for i := range requests {
-		if err := stream.Output(OutputName, i, g.lanes[i].prediction); err != nil {
-			return err
-		}
-	}
-	return nil
+	return g.eachLane(len(requests), func(_ *loader, i int) error { return stream.Output(OutputName, i, g.lanes[i].prediction) })
 }
 
 func (g *group) setInputs(stream device.Stream, lane, timestep, class int) error {
@@ -188,7 +192,7 @@ func (g *group) setInputs(stream device.Stream, lane, timestep, class int) error
 }
 
 // advance takes step i of one lane from its prediction.
-func (g *group) advance(l *lane, r Request, i int) error {
+func (g *group) advance(w *loader, l *lane, r Request, i int) error {
 	step, x := l.steps[i], l.x[:g.s.Codec.Grid().Len()]
 	l.clean, l.last = l.last, l.clean
 	t := step.Timestep
@@ -201,14 +205,14 @@ func (g *group) advance(l *lane, r Request, i int) error {
 		return fmt.Errorf("the network's prediction at timestep %d %w", t, ErrNotNumbers)
 	}
 	if c := g.s.Codec; r.Guide != nil {
-		c.Shuffle(g.pixels, l.clean)
-		estimate := c.Reduce(g.pixels)
+		c.Shuffle(w.pixels, l.clean)
+		estimate := c.Reduce(w.pixels)
 		r.Guide(estimate)
-		c.Expand(g.pixels, estimate)
-		c.Unshuffle(l.clean, g.pixels)
+		c.Expand(w.pixels, estimate)
+		c.Unshuffle(l.clean, w.pixels)
 	}
 	if step.Noise != 0 {
-		g.draws.Open(&g.stream, r.Index, uint16(i), draws.Step).Normals(l.z)
+		g.draws.Open(&w.stream, r.Index, uint16(i), draws.Step).Normals(l.z)
 	}
 	step.Advance(x, l.clean, l.last, l.z)
 	return nil

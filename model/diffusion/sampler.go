@@ -46,6 +46,7 @@ type Request struct {
 	Start []float32
 	From  int
 	// Guide, unless nil, changes each step's estimate of that image or latent in place.
+	// Goroutines call those of different requests at once.
 	Guide func(estimate []float32)
 }
 
@@ -76,13 +77,14 @@ type Sampler struct {
 	// EndNoise is the noise of a start's last step over that of its first. With 0 it is too little to be seen.
 	EndNoise float64
 	Key      draws.Key
-	Threads  int
+	Threads  int // each has a stream
+	Loaders  int // goroutines that share the host's work on one stream's lanes; 0 means 1
 }
 
 // Sample draws the requested images and hands each, as bytes in CHW order, to
 // out with its place in requests: from any goroutine, in any order, but never
 // two at once; out must copy what it keeps. An image depends on the key, its
-// request and the network alone, not on its company or on Threads. The first
+// request and the network alone, not on its company or on the threads. The first
 // error, or ctx's end, stops the work.
 func (s *Sampler) Sample(ctx context.Context, d *Denoiser, requests []Request, out func(i int, image []uint8)) error {
 	steps, err := s.check(d, requests)

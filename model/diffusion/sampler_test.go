@@ -191,7 +191,7 @@ func TestImageDependsOnItsRequestAlone(t *testing.T) {
 	want := sampled(t, s, d, requests)
 	slices.Reverse(requests)
 	requests = requests[2:]
-	s.Threads = 1
+	s.Threads, s.Loaders = 1, 2
 	d.Lanes = 3
 	d.Adapted = &fakeExecutable{lanes: 3}
 	for index, image := range sampled(t, s, d, requests) {

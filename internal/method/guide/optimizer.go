@@ -28,6 +28,7 @@ type optimizer struct {
 	pass     pass
 	terms    []term
 	regional statistics.RegionalPass // nil unless the pass steers regions
+	loaders  int                     // goroutines that share the cohorts of one stream
 }
 
 // A term is a model that steers.
@@ -39,7 +40,7 @@ type term struct {
 }
 
 func (r *release) newOptimizer(gen *sampler.Generator, p pass) (_ *optimizer, err error) {
-	o, g, number := &optimizer{settings: r.settings, pass: p}, statistics.NewGraph(p.shape, gen.Encoder), device.Shape{C: 1, H: 1, W: 1}
+	o, g, number := &optimizer{settings: r.settings, pass: p, loaders: gen.Loaders()}, statistics.NewGraph(p.shape, gen.Encoder), device.Shape{C: 1, H: 1, W: 1}
 	class, velocity, averaging := g.Index(className, r.Classes), g.Input(velocityName, p.shape), g.Input(averagingName, number)
 	decay := p.Momentum
 	g.Steers = true
@@ -114,61 +115,63 @@ func (m *model) pooledNoise() float32 {
 	return 1 / linalg.Sqrt(precision)
 }
 
-// A member is an image of a cohort, in a lane.
-type member struct {
-	*sampler.Cohort
-	image []float32
-	rate  float32 // of the first step
+// A loadedCohort is a cohort in a stream's lanes.
+type loadedCohort struct {
+	sampler.Cohort
+	first    int                       // lane
+	rates    []float32                 // of each image's first step
+	regional statistics.RegionalCohort // nil unless the pass steers regions
 }
 
 // steer moves cohorts toward their classes, in place. They must fit the device's lanes.
 func (o *optimizer) steer(ctx context.Context, cohorts []sampler.Cohort) error {
-	var members []member
-	for c := range cohorts {
-		for i, spread := range spreads(cohorts[c].Images, o.pass.shape) {
-			members = append(members, member{&cohorts[c], cohorts[c].Images[i], o.pass.Rate * (o.Steering.MinSpread + spread)})
-		}
-	}
-	var regional []statistics.RegionalCohort
-	for i := 0; i < len(cohorts) && o.regional != nil; i++ {
-		regional = append(regional, o.regional.Begin(cohorts[i], i*o.Steering.Cohort))
+	loaded := make([]loadedCohort, len(cohorts))
+	each := func(do func(i int) error) error {
+		return device.EachLane(len(cohorts), o.loaders, func(_, i int) error { return do(i) })
 	}
 	return o.WithStream(func(s device.Stream) error {
-		err := o.load(s, members)
+		err := each(func(i int) (err error) {
+			loaded[i], err = o.load(s, cohorts[i], i*o.Steering.Cohort)
+			return err
+		})
 		for step := 0; step < o.gradients(o.pass.Pass) && err == nil; step++ {
-			err = errors.Join(ctx.Err(), o.schedule(s, members, step))
-			for _, r := range regional {
-				err = errors.Join(err, r.Schedule(s))
-			}
-			if err == nil {
+			if err = errors.Join(ctx.Err(), each(func(i int) error { return o.schedule(s, &loaded[i], step) })); err == nil {
 				err = s.Run()
 			}
-			for _, r := range regional {
-				err = errors.Join(err, r.Observe(s))
+			if err == nil && o.regional != nil {
+				err = each(func(i int) error { return loaded[i].regional.Observe(s) })
 			}
 		}
 		if err != nil {
 			return err
 		}
-		return store(s, members)
+		return each(func(i int) error { return loaded[i].store(s) })
 	})
 }
 
-func (o *optimizer) load(s device.Stream, members []member) (err error) {
+// load sets the inputs that a cohort begins a pass with.
+func (o *optimizer) load(s device.Stream, c sampler.Cohort, first int) (l loadedCohort, err error) {
+	l = loadedCohort{Cohort: c, first: first}
+	if o.regional != nil {
+		l.regional = o.regional.Begin(c, first)
+	}
 	zeros := make([]float32, o.pass.shape.Len())
-	for lane, m := range members {
-		err = errors.Join(err, s.SetIndex(className, lane, m.Class), s.SetInput(statistics.ImageName, lane, m.image), s.SetInput(velocityName, lane, zeros))
+	plane := zeros[:o.pass.shape.H*o.pass.shape.W]
+	for i, spread := range spreads(c.Images, o.pass.shape) {
+		lane := first + i
+		l.rates = append(l.rates, o.pass.Rate*(o.Steering.MinSpread+spread))
+		err = errors.Join(err, s.SetIndex(className, lane, c.Class), s.SetInput(statistics.ImageName, lane, c.Images[i]), s.SetInput(velocityName, lane, zeros))
 		if o.regional != nil {
-			err = errors.Join(err, s.SetInput(regionalVarianceName, lane, zeros[:o.pass.shape.H*o.pass.shape.W]))
+			err = errors.Join(err, s.SetInput(regionalVarianceName, lane, plane))
 		}
 		for _, t := range o.terms {
-			err = errors.Join(err, s.SetIndex(t.name(targetName), lane, m.Class), s.SetInput(t.name(varianceName), lane, zeros[:o.pass.shape.H*o.pass.shape.W]))
+			err = errors.Join(err, s.SetIndex(t.name(targetName), lane, c.Class), s.SetInput(t.name(varianceName), lane, plane))
 			if !t.effects.Empty() {
-				err = errors.Join(err, t.loadEffect(s, lane, m.Class, linalg.Scaled(o.Effects.Contrast, t.effects.Predict(m.Class, m.Attributes[lane%o.Steering.Cohort]))))
+				err = errors.Join(err, t.loadEffect(s, lane, c.Class, linalg.Scaled(o.Effects.Contrast, t.effects.Predict(c.Class, c.Attributes[i]))))
 			}
 		}
 	}
-	return err
+	return l, err
 }
 
 // remaining returns the number of steps left, to which a step's rate is proportional. The last step with a gradient
@@ -181,27 +184,28 @@ func (o *optimizer) remaining(step int) float32 {
 	return left + float32(o.pass.Momentum*o.remaining(step+1))
 }
 
-// schedule sets the inputs that change from step to step.
-func (o *optimizer) schedule(s device.Stream, members []member, step int) (err error) {
+// schedule sets a cohort's inputs that change from step to step.
+func (o *optimizer) schedule(s device.Stream, c *loadedCohort, step int) (err error) {
 	averaging, rate := []float32{1 / float32(min(step+1, o.Steering.Memory))}, []float32{0}
-	for lane, m := range members {
-		rate[0] = m.rate * o.remaining(step) / float32(o.pass.Steps)
-		err = errors.Join(err, s.SetInput(rateName, lane, rate), s.SetInput(averagingName, lane, averaging))
+	for i, initial := range c.rates {
+		rate[0] = initial * o.remaining(step) / float32(o.pass.Steps)
+		err = errors.Join(err, s.SetInput(rateName, c.first+i, rate), s.SetInput(averagingName, c.first+i, averaging))
 	}
-	for first := 0; first < len(members); first += o.Steering.Cohort {
-		for _, t := range o.terms {
-			err = errors.Join(err, t.kind.Schedule(s, first, *members[first].Cohort, float32(step)/float32(o.pass.Steps)))
-		}
+	for _, t := range o.terms {
+		err = errors.Join(err, t.kind.Schedule(s, c.first, c.Cohort, float32(step)/float32(o.pass.Steps)))
+	}
+	if c.regional != nil {
+		err = errors.Join(err, c.regional.Schedule(s))
 	}
 	return err
 }
 
-func store(s device.Stream, members []member) error {
-	for lane, m := range members {
-		if err := s.Output(statistics.ImageName, lane, m.image); err != nil {
+func (c *loadedCohort) store(s device.Stream) error {
+	for i, image := range c.Images {
+		if err := s.Output(statistics.ImageName, c.first+i, image); err != nil {
 			return err
 		}
-		if !linalg.Clamp(m.image, 1) {
+		if !linalg.Clamp(image, 1) {
 			return fmt.Errorf("the guide %w", diffusion.ErrNotNumbers)
 		}
 	}

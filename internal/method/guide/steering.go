@@ -132,12 +132,10 @@ func (s *steering) run(ctx context.Context, h hook, cohorts []sampler.Cohort) (e
 	return err
 }
 
-func (s *steering) paint(cohorts []sampler.Cohort) {
+func (s *steering) paint(c sampler.Cohort) {
 	if link, ok := sampler.First[statistics.Regional](s.generator); ok {
-		for _, c := range cohorts {
-			for i, image := range c.Images {
-				link.Paint(s.generator, c.Indices[i], image, s.image())
-			}
+		for i, image := range c.Images {
+			link.Paint(s.generator, c.Indices[i], image, s.image())
 		}
 	}
 }
@@ -152,10 +150,11 @@ func (s *steering) Finish(ctx context.Context, cohorts []sampler.Cohort) error {
 
 func (s *steering) Enlarge(ctx context.Context, cohorts []sampler.Cohort) error {
 	if len(cohorts[0].Images[0]) < s.image().Len() {
-		for _, c := range cohorts {
-			s.interpolate(c)
-		}
-		s.paint(cohorts)
+		_ = device.EachLane(len(cohorts), s.generator.Loaders(), func(_, i int) error { // none fails
+			s.interpolate(cohorts[i])
+			s.paint(cohorts[i])
+			return nil
+		})
 	}
 	return s.run(ctx, enlarge, cohorts)
 }

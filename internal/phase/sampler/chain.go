@@ -82,6 +82,7 @@ type Layouter interface {
 }
 
 // A Targeter gives an image the named blocks that go with its start, such as a map of tokens, toward which a Steerer moves it.
+// Goroutines call it at once.
 type Targeter interface {
 	Target(c *Compiled, r *diffusion.Request, random *draws.Draws) map[string][]float32
 }

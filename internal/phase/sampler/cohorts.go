@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/model/diffusion"
 )
@@ -84,8 +85,9 @@ func drawCohorts(ctx context.Context, c *Compiled, indices []int, out Sink) erro
 	return nil
 }
 
-func (c *Compiled) newCohort(requests []diffusion.Request, images [][]float32) Cohort {
-	cohort := Cohort{Class: requests[0].Class, Images: slices.Clone(images), Random: draws.New(c.Key).Stream(requests[0].Index, 0, draws.Grain)}
+// newCohort returns a cohort without its images and its random numbers.
+func (c *Compiled) newCohort(requests []diffusion.Request) Cohort {
+	cohort := Cohort{Class: requests[0].Class}
 	for _, r := range requests {
 		cohort.Attributes = append(cohort.Attributes, c.Attributes(int(r.Index)))
 	}
@@ -113,13 +115,20 @@ func (c *Compiled) steer(ctx context.Context, members []int, out Sink) error {
 	for i, r := range requests {
 		images[i] = r.Start
 	}
+	all := make([]Cohort, len(members)/size)
+	_ = device.EachLane(len(all), c.Threads, func(_, i int) error { // none fails
+		all[i] = c.newCohort(requests[i*size:][:size])
+		return nil
+	})
 	eachGroup := func(do func(ctx context.Context, first int, cohorts []Cohort) error) error {
 		group, ctx := errgroup.WithContext(ctx)
 		group.SetLimit(c.streams())
 		for first := 0; first < len(members); first += c.groupSize() {
 			var cohorts []Cohort
 			for i := first; i < min(first+c.groupSize(), len(members)); i += size {
-				cohorts = append(cohorts, c.newCohort(requests[i:][:size], images[i:][:size]))
+				cohort := all[i/size]
+				cohort.Images, cohort.Random = slices.Clone(images[i:][:size]), draws.New(c.Key).Stream(requests[i].Index, 0, draws.Grain)
+				cohorts = append(cohorts, cohort)
 			}
 			group.Go(func() error { return do(ctx, first, cohorts) })
 		}
@@ -156,19 +165,19 @@ func (c *Compiled) steer(ctx context.Context, members []int, out Sink) error {
 			if err := c.steering.Enlarge(ctx, cohorts); err != nil {
 				return err
 			}
-			if painter, ok := First[Painter](c.Generator); ok {
-				for _, cohort := range cohorts {
-					painter.Paint(cohort)
+		}
+		return device.EachLane(len(cohorts), c.Loaders(), func(_, i int) error {
+			if painter, ok := First[Painter](c.Generator); ok && !c.Trial {
+				painter.Paint(cohorts[i])
+			}
+			var pixels []uint8
+			for j, image := range cohorts[i].Images {
+				pixels = diffusion.Quantize(pixels[:0], image, c.Settings.Unrounded)
+				if err := out(members[first+i*size+j], pixels); err != nil {
+					return err
 				}
 			}
-		}
-		var pixels []uint8
-		for j := range len(cohorts) * size {
-			pixels = diffusion.Quantize(pixels[:0], cohorts[j/size].Images[j%size], c.Settings.Unrounded)
-			if err := out(members[first+j], pixels); err != nil {
-				return err
-			}
-		}
-		return nil
+			return nil
+		})
 	})
 }

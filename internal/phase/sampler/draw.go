@@ -32,7 +32,7 @@ func (g *Generator) Compile() (_ *Compiled, err error) {
 		Prediction: g.Base.Traits.Prediction, Codec: g.Base.Thumbnails().Codec(),
 		Kind: samplerKind(g.Settings.Sampler), Steps: g.Settings.Steps, Eta: g.Settings.Eta,
 		Guidance: float32(g.Settings.Guidance), Autoguidance: g.Settings.Autoguidance, EndNoise: g.endNoise(),
-		Key: g.Key, Threads: g.Device.Streams(g.Threads), Unrounded: g.Settings.Unrounded && g.networkIsLast(),
+		Key: g.Key, Threads: g.Device.Streams(g.Threads), Loaders: g.Loaders(), Unrounded: g.Settings.Unrounded && g.networkIsLast(),
 	}}
 	if c.Denoiser, err = g.denoiser(); err != nil {
 		return nil, err
@@ -75,10 +75,18 @@ func (g *Generator) compileSteering() (Steering, error) {
 	if !ok {
 		return nil, nil
 	}
-	if lanes := g.Device.Lanes(); lanes < s.CohortSize() {
-		return nil, fmt.Errorf("%d images are steered together, and the device takes only %d at once: raise its batch", s.CohortSize(), lanes)
+	if err := g.CheckLanes(s.CohortSize()); err != nil {
+		return nil, err
 	}
 	return s.Compile(g)
+}
+
+// CheckLanes refuses a device that has no room for a cohort.
+func (g *Generator) CheckLanes(cohortSize int) error {
+	if lanes := g.Device.Lanes(); lanes < cohortSize {
+		return fmt.Errorf("%d images are steered together, and the device takes only %d at once: raise its batch", cohortSize, lanes)
+	}
+	return nil
 }
 
 // Close frees the device's memory of the network and the steering.

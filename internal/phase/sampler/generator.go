@@ -67,6 +67,9 @@ func (g *Generator) Sample(ctx context.Context, n int) (*dataset.Memory, error) 
 	return dataset.NewMemory(i.C, i.H, i.W, g.Classes, pixels, labels)
 }
 
+// Loaders is how many goroutines may share the host's work for one of the device's streams.
+func (g *Generator) Loaders() int { return device.Loaders(g.Device, max(1, g.Threads)) }
+
 // LabelSize is the number of probabilities that an image has: none without a Labeler.
 func (g *Generator) LabelSize() int {
 	if _, ok := First[Labeler](g); !ok {

@@ -24,6 +24,7 @@ type Extractor struct {
 	*Program
 	network             Network
 	dim, lanes, streams int
+	loaders             int // goroutines that fill the lanes of one stream
 }
 
 // NewExtractor compiles a network for images of a shape.
@@ -35,7 +36,7 @@ func NewExtractor(n Network, shape device.Shape, encoder *vit.Model, dev device.
 	if err != nil {
 		return nil, err
 	}
-	return &Extractor{p, n, g.Shape(vector).Len(), dev.Lanes(), dev.Streams(max(1, threads))}, nil
+	return &Extractor{p, n, g.Shape(vector).Len(), dev.Lanes(), dev.Streams(max(1, threads)), device.Loaders(dev, max(1, threads))}, nil
 }
 
 // An Example is an image from -1 to 1, or else its bytes, and the source of its augmentation.
@@ -74,17 +75,19 @@ func (e *Extractor) Extract(ctx context.Context, n int, read func(i int) Example
 	return vectors, group.Wait()
 }
 
-func (e *Extractor) run(s device.Stream, vectors [][]float32, read func(lane int) Example) (err error) {
-	var levels []float32
-	for lane := range vectors {
-		x := read(lane)
-		if x.Image == nil {
-			levels = slices.Grow(levels[:0], len(x.Pixels))[:len(x.Pixels)]
-			diffusion.Levels(levels, x.Pixels)
-			x.Image = levels
-		}
-		err = errors.Join(err, s.SetInput(ImageName, lane, x.Image), e.network.Augment(s, lane, x))
-	}
+func (e *Extractor) run(s device.Stream, vectors [][]float32, read func(lane int) Example) error {
+	levels := make([][]float32, e.loaders)
+	err := device.EachLane(len(vectors), e.loaders, func(loader, lane int) error {
+		return safeguard.Contain(func() error {
+			x := read(lane)
+			if x.Image == nil {
+				levels[loader] = slices.Grow(levels[loader][:0], len(x.Pixels))[:len(x.Pixels)]
+				x.Image = levels[loader]
+				diffusion.Levels(x.Image, x.Pixels)
+			}
+			return errors.Join(s.SetInput(ImageName, lane, x.Image), e.network.Augment(s, lane, x))
+		})
+	})
 	if err == nil {
 		err = s.Run()
 	}

@@ -42,6 +42,7 @@ type Kind interface {
 	// Gradient appends the direction in which the image should move, where match gives that of its statistics.
 	Gradient(g *Graph, match func(device.Value) device.Value) device.Value
 	// Schedule sets its inputs for a cohort, whose lanes begin at first, when a fraction of a pass is done.
+	// Goroutines call it at once for different cohorts.
 	Schedule(s device.Stream, first int, c sampler.Cohort, done float32) error
 	// LastPass, unless it has no steps, steers images at their full size by this kind and those before it.
 	LastPass() Pass

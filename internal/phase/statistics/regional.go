@@ -28,6 +28,7 @@ type RegionalPass interface {
 }
 
 // A RegionalCohort sets its inputs before each step, after the kinds have set theirs, and reads its outputs after it.
+// Goroutines call those of one stream at once.
 type RegionalCohort interface {
 	Schedule(device.Stream) error
 	Observe(device.Stream) error

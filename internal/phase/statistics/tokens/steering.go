@@ -27,7 +27,7 @@ func (k *Kind) Gradient(g *statistics.Graph, match func(device.Value) device.Val
 	normalised := func(x device.Value) device.Value { return g.LayerNorm(x, g.Shape(x).C, 1e-12) }
 	values, tokens, net := k.record(g)
 	both, shape := g.Concat(values, tokens), g.Shape(tokens)
-	pull := g.Multiply(g.Input(pullName, shape), normalised(g.Add(g.Input(targetName, shape), g.Scale(tokens, -1))))
+	pull := g.Multiply(k.pulls(g), normalised(g.Add(g.Input(targetName, shape), g.Scale(tokens, -1))))
 	direction := g.Concat(normalised(match(values)), pull)
 	if g.Regional != nil && net != nil {
 		own, toward := g.Regional.Tokens(g, net)
@@ -36,15 +36,20 @@ func (k *Kind) Gradient(g *statistics.Graph, match func(device.Value) device.Val
 	return g.Pullback(both, direction, g.Image)
 }
 
-// Schedule implements statistics.Kind. It crops each image's map as the image is cropped, and leaves the cohort's
-// mean token to the pooled features.
+// pulls spreads the pull, which the host sets as one short token, over the values of a crop's tokens.
+func (k *Kind) pulls(g *statistics.Graph) device.Value {
+	n := k.settings.Grid[0] * k.settings.Grid[1] * k.settings.Map.Channels / device.TokenAlignment
+	return g.MixTokens(g.Input(pullName, device.Shape{C: device.TokenAlignment, H: 1, W: 1}), g.Constant("tokens.ones", slices.Repeat([]float32{1}, n), n, 1))
+}
+
+// Schedule implements statistics.Kind.
 func (k *Kind) Schedule(stream device.Stream, first int, c sampler.Cohort, done float32) (err error) {
-	s, n, size := k.settings, k.settings.Grid[0]*k.settings.Grid[1], len(c.Images)
-	maps, pull := c.Targets[tokenmap.Name], s.Pull*max(0, 1-done/s.Until)
+	s, maps := k.settings, c.Targets[tokenmap.Name]
+	pull := s.Pull * max(0, 1-done/s.Until)
 	if maps == nil {
-		maps, pull = slices.Repeat([][]float32{make([]float32, s.Map.Len())}, size), 0
+		maps, pull = slices.Repeat([][]float32{make([]float32, s.Map.Len())}, len(c.Images)), 0
 	}
-	targets, common := make([][]float32, size), make([]float32, s.Map.Channels)
+	boxes, pulls := make([][]float32, len(maps)), slices.Repeat([]float32{pull}, device.TokenAlignment)
 	for i, m := range maps {
 		if len(m) != s.Map.Len() {
 			return fmt.Errorf("the mixture's maps have %d values, and the guide takes %d", len(m), s.Map.Len())
@@ -53,19 +58,30 @@ func (k *Kind) Schedule(stream device.Stream, first int, c sampler.Cohort, done 
 		if c.Annotations != nil {
 			objects = c.Annotations[i].Objects
 		}
-		box := k.encoder.Crop(objects, c.Random)
-		if c.Crops != nil {
-			c.Crops[i] = box
-		}
-		targets[i], err = s.Map.Crop(m, box, s.Grid), errors.Join(err, stream.SetInput(statistics.BoxName, first+i, box))
-		linalg.AddRows(common, slices.Repeat([]float32{1 / float32(n*size)}, n), targets[i])
+		boxes[i] = k.encoder.Crop(objects, c.Random)
+		err = errors.Join(err, stream.SetInput(statistics.BoxName, first+i, boxes[i]), stream.SetInput(pullName, first+i, pulls))
 	}
-	pulls := slices.Repeat([]float32{pull}, n*s.Map.Channels)
-	for i, target := range targets {
-		for token := range slices.Chunk(target, s.Map.Channels) {
-			linalg.WeightedSum(token, s.Contrast, token, -s.Contrast, common)
-		}
-		err = errors.Join(err, stream.SetInput(targetName, first+i, target), stream.SetInput(pullName, first+i, pulls))
+	copy(c.Crops, boxes)
+	if pull == 0 && done > 0 { // the targets of an earlier step stay, and count for nothing
+		return err
+	}
+	for i, target := range k.targets(maps, boxes) {
+		err = errors.Join(err, stream.SetInput(targetName, first+i, target))
 	}
 	return err
+}
+
+// targets crops each image's map as the image is cropped, and leaves the cohort's mean token to the pooled features.
+func (k *Kind) targets(maps, boxes [][]float32) (targets [][]float32) {
+	s, n := k.settings, k.settings.Grid[0]*k.settings.Grid[1]
+	common, shares := make([]float32, s.Map.Channels), slices.Repeat([]float32{1 / float32(n*len(maps))}, n)
+	for i, m := range maps {
+		targets = append(targets, s.Map.Crop(m, boxes[i], s.Grid))
+		linalg.AddRows(common, shares, targets[i])
+	}
+	common = slices.Repeat(common, n)
+	for _, target := range targets {
+		linalg.WeightedSum(target, s.Contrast, target, -s.Contrast, common)
+	}
+	return targets
 }
