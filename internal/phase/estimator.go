@@ -32,10 +32,8 @@ type Fit struct {
 	// Describe enters the saved file, of this SHA-256, in the recipe.
 	Describe func(recipe *sampler.Recipe, hash string)
 	// Broadcast returns the part of the state that the workers need next; nil: all of it.
-	Broadcast func() Fields
-	// PostProcess, unless nil, returns the file in the place of Encode. It runs once, after all phases, and so may
-	// take longer than replicas wait for a step. It leaves the state as it is.
-	PostProcess func(context.Context) ([]byte, error)
+	Broadcast   func() Fields
+	PostProcess *PostProcess // may be nil
 
 	encoded     []byte
 	encodedFrom [sha256.Size]byte // the state's hash
@@ -88,17 +86,21 @@ func (f *Fit) Tensors() ([]checkpoint.Section, error) {
 	return []checkpoint.Section{{Name: f.File, Data: content}}, err
 }
 
-// Result is the file that Save writes.
+// Result is the file, computed on this machine's processor.
 func (f *Fit) Result(ctx context.Context) ([]byte, error) {
 	if f.PostProcess != nil {
-		return f.PostProcess(ctx)
+		return f.PostProcess.File(ctx, processor{f.PostProcess})
 	}
 	return f.Encode()
 }
 
 // Save implements Learner.
 func (f *Fit) Save(out *Output) error {
-	content, err := f.Result(out.Context)
+	result := f.Encode
+	if f.PostProcess != nil {
+		result = func() ([]byte, error) { return out.PostProcess(f) }
+	}
+	content, err := result()
 	if err != nil {
 		return err
 	}

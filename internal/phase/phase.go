@@ -165,10 +165,11 @@ type AttributeLearner interface {
 
 // Output is where learners save, in their order.
 type Output struct {
-	Context context.Context // of the one call of each Save
-	Folder  *rundir.Folder
-	Recipe  *sampler.Recipe // goes into the adapter's file
-	Device  string          // the kind that draws the run's own images
+	Folder *rundir.Folder
+	Recipe *sampler.Recipe // goes into the adapter's file
+	Device string          // the kind that draws the run's own images
+	// PostProcess returns the file of a Fit that has a PostProcess.
+	PostProcess func(*Fit) ([]byte, error)
 }
 
 // Share writes a file into share/ and returns its SHA-256.

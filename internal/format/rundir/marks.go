@@ -49,6 +49,9 @@ type Identity struct {
 	Headroom bool `json:"headroom,omitempty"`
 	// UnitCoins says that the run has a guide, which selects units by all their images.
 	UnitCoins bool `json:"unit_coins,omitempty"`
+	// PostProcessOnWorkers says that the workers compute the guide's pilot. Otherwise every coordinator does, on its
+	// processor, since other sites or the coordinators of the release that began the run must find the same bytes.
+	PostProcessOnWorkers bool `json:"post_process_on_workers,omitempty"`
 }
 
 // Timings are the stages' wall times; a resumed stage's parts add up.

@@ -33,6 +33,8 @@ var allowedCalls = map[string]string{
 	`internal/run/runner: p.obs.Note(fmt.Sprintf("%s cannot be read (%v): its images are drawn again", path, err))`:               "a file of synthetic images",
 	`internal/run/runner: t.obs.Progress(watch.Progress{Stage: "classifier", Done: t.done, Total: t.total, Unit: "steps"})`:       "counts steps on synthetic or public images",
 	`internal/run/runner: p.obs.Stage("account for the phases")`:                                                                  noImages,
+	`internal/run/runner: p.obs.Stage(title)`:                                                                                     "the name of a phase",
+	`internal/run/runner: d.obs.Stage(title)`:                                                                                     "the name of a phase",
 	`internal/run/runner: p.obs.Stage("read the synthetic images")`:                                                               noImages,
 	`internal/run/runner: p.obs.Stage("learn the labels from the synthetic images")`:                                              noImages,
 	`internal/run/runner: p.obs.Stage("learn the regions from the synthetic images")`:                                             noImages,

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/nn/classifier"
 	"github.com/dploda/dploda/internal/phase"
@@ -134,7 +135,12 @@ func (p *guide) calibrate(name string, epsilon float64, steps, batch int, size f
 func (p *guide) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
 	s, err := p.newSchedule(m, p.plan(m))
 	fit := s.learner(c)
-	fit.PostProcess = func(ctx context.Context) ([]byte, error) { return p.piloted(ctx, s) }
+	fit.PostProcess = &phase.PostProcess{
+		File: func(ctx context.Context, pool phase.Pool) ([]byte, error) { return p.piloted(ctx, s, pool) },
+		Piece: func(ctx context.Context, dev device.Device, threads int, piece []byte) ([]byte, error) {
+			return s.pilotFeatures(ctx, &sampler.Generator{Encoder: p.run.Encoder, Device: dev, Threads: threads}, piece)
+		},
+	}
 	return fit, err
 }
 

@@ -3,18 +3,13 @@ package guide
 import (
 	"context"
 	"errors"
-	"runtime"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/phase/effects"
-	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/internal/phase/statistics"
 )
 
@@ -25,7 +20,6 @@ const (
 	pilotCohorts, pilotVariations = 8, 3 // of each image
 	pilotAxes                     = 256
 	pilotSteps                    = 12 // of a pass, at most
-	pilotThreads                  = 4  // at most, since each holds an encoder's activations, and a coordinator may have little memory
 )
 
 // A starter is the learner of a mixture.
@@ -33,32 +27,22 @@ type starter interface {
 	Starts() (draw func(class, ordinal int, random *draws.Stream) []float32, err error)
 }
 
-// piloted returns the file of a finished schedule, with its means denoised along the principal axes of a pilot. It runs
-// on the processor, so that every coordinator computes the same bytes.
-func (p *guide) piloted(ctx context.Context, finished *schedule) ([]byte, error) {
+// piloted returns the file of a finished schedule, with its means denoised along the principal axes of a pilot.
+func (p *guide) piloted(ctx context.Context, finished *schedule, pool phase.Pool) ([]byte, error) {
 	s, err := p.newSchedule(finished.mechanism, p.plan(finished.mechanism)) // the learner's state stays as the checkpoints have it
 	if err = errors.Join(err, s.SetState(finished.State())); err != nil {
 		return nil, err
 	}
-	draw := func(_, _ int, random *draws.Stream) []float32 { return statistics.DeadLeaves(s.thumbnail(), random) }
-	if mixture, ok := phase.Find[starter](finished.coordinator.Earlier); ok {
-		if draw, err = mixture.Starts(); err != nil {
-			return nil, err
-		}
-	}
-	r, g := s.release((*training).hasMeans), &sampler.Generator{Device: cpu.New(), Encoder: p.run.Encoder, Threads: min(runtime.GOMAXPROCS(0), pilotThreads)}
-	images, err := r.pilot(ctx, g, draw)
+	starts, err := s.pilotStarts(finished.coordinator.Earlier)
 	if err != nil {
 		return nil, err
 	}
-	for _, t := range s.trainings {
-		if !slices.Contains(r.models, t.model) || t.stage() < meanStage {
-			continue
-		}
-		samples, err := t.pilotFeatures(ctx, g, images, r.image())
-		if err != nil {
-			return nil, err
-		}
+	features, err := s.dealPilot(ctx, pool, starts)
+	if err != nil {
+		return nil, err
+	}
+	for i, t := range s.pilotTrainings() {
+		samples := t.pilotSamples(features[i])
 		along := t.Structure().Along(samples, pilotAxes)
 		t.setMeans(along)
 		if !t.effects.Empty() && t.stage() > effectStage {
@@ -73,57 +57,56 @@ func pilotStream(index int, purpose draws.Purpose) *draws.Stream {
 	return draws.New(draws.SeedKey(0, "pilot")).Stream(uint64(index), 0, purpose)
 }
 
-// pilotPasses returns the passes that steer a pilot: shortened, and without the one that follows the network.
-func (r *release) pilotPasses() []pass {
-	passes := slices.DeleteFunc(r.passes(), func(p pass) bool { return p.hook == finish })
-	for i := range passes {
-		passes[i].Steps = min(passes[i].Steps, pilotSteps)
-	}
-	return passes
+// pilotTrainings returns those that are released with means to denoise.
+func (s *schedule) pilotTrainings() []*training {
+	r := s.release((*training).hasMeans)
+	return slices.DeleteFunc(slices.Clone(s.trainings), func(t *training) bool { return !slices.Contains(r.models, t.model) || t.stage() < meanStage })
 }
 
-// pilot returns images of all classes that are steered toward the pooled mean. Steered toward the classes' means, they
-// would take on the noise that they are to remove.
-func (r *release) pilot(ctx context.Context, g *sampler.Generator, draw func(class, ordinal int, random *draws.Stream) []float32) (images [][]float32, _ error) {
-	pooled := &release{settings: r.settings}
-	for _, m := range r.models {
-		own := *m
-		own.means, own.known, own.effects = slices.Repeat(m.Pooled, m.classes), make([]float32, m.classes), effects.New(nil, m.classes, m.dim)
-		pooled.models = append(pooled.models, &own)
+// pilotStarts returns thumbnails of all classes in turn, from the mixture if the run has one.
+func (s *schedule) pilotStarts(earlier []phase.Learner) (starts [][]float32, err error) {
+	draw := func(_, _ int, random *draws.Stream) []float32 { return statistics.DeadLeaves(s.thumbnail(), random) }
+	if mixture, ok := phase.Find[starter](earlier); ok {
+		if draw, err = mixture.Starts(); err != nil {
+			return nil, err
+		}
 	}
-	s, err := pooled.compile(g, pooled.pilotPasses())
-	if err != nil {
-		return nil, err
+	for n := range pilotCohorts * s.Steering.Cohort {
+		starts = append(starts, draw(n%s.Classes, n/s.Classes, pilotStream(n, draws.Mixture)))
 	}
-	defer s.Close()
-	cohorts := make([]sampler.Cohort, pilotCohorts)
+	return starts, nil
+}
+
+// dealPilot gives each worker some cohorts to steer. It returns their features by training, and within that by variation and image.
+func (s *schedule) dealPilot(ctx context.Context, pool phase.Pool, starts [][]float32) (features [][][]float32, _ error) {
+	for _, t := range s.pilotTrainings() {
+		features = append(features, slices.Collect(slices.Chunk(make([]float32, pilotVariations*len(starts)*t.dim), t.dim)))
+	}
+	pieces, size := min(max(pool.Size(), 1), pilotCohorts), s.Steering.Cohort
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(g.Threads)
-	for i := range cohorts {
+	for k := range pieces {
+		first, end := k*pilotCohorts/pieces, (k+1)*pilotCohorts/pieces
 		group.Go(func() error {
-			c := &cohorts[i]
-			c.Random = pilotStream(i, draws.Grain)
-			for j := range r.Steering.Cohort {
-				n := i*r.Steering.Cohort + j
-				c.Images = append(c.Images, draw(n%r.Classes, n/r.Classes, pilotStream(n, draws.Mixture)))
+			piece := pilotPiece{int32(first), starts[first*size : end*size]}
+			result, err := pool.Do(ctx, piece.fields().State())
+			if err != nil {
+				return err
 			}
-			return errors.Join(s.Prepare(ctx, cohorts[i:i+1]), s.Enlarge(ctx, cohorts[i:i+1]))
+			var own phase.Fields
+			for _, vectors := range features {
+				for i := range pilotVariations * len(piece.images) {
+					own = append(own, vectors[piece.sample(i, size)])
+				}
+			}
+			return own.SetState(result)
 		})
 	}
-	err = group.Wait()
-	for _, c := range cohorts {
-		images = append(images, c.Images...)
-	}
-	return images, err
+	return features, group.Wait()
 }
 
-// pilotFeatures returns the emphasised and centred features of random variations of the pilot's images.
-func (t *training) pilotFeatures(ctx context.Context, g *sampler.Generator, images [][]float32, shape device.Shape) ([][]float32, error) {
-	variation, mean := statistics.NewVariation(shape), make([]float32, t.dim)
-	samples, err := t.features(ctx, g, shape, pilotVariations*len(images), func(i int) statistics.Example {
-		random := pilotStream(i, draws.Augment)
-		return statistics.Example{Image: variation.Of(images[i%len(images)], random), Random: random}
-	})
+// pilotSamples emphasises and centres the pilot's features, in place.
+func (t *training) pilotSamples(samples [][]float32) [][]float32 {
+	mean := make([]float32, t.dim)
 	for _, x := range samples {
 		linalg.Clamp(x, maxFeature)
 		linalg.Multiply(x, x, t.emphasis)
@@ -132,5 +115,5 @@ func (t *training) pilotFeatures(ctx context.Context, g *sampler.Generator, imag
 	for _, x := range samples {
 		linalg.AddScaled(x, -1, mean)
 	}
-	return samples, err
+	return samples
 }

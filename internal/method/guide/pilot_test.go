@@ -2,11 +2,14 @@ package guide
 
 import (
 	"bytes"
+	"context"
 	"runtime"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase"
@@ -79,13 +82,36 @@ func TestFewUnitsKeepTheirClassesApart(t *testing.T) {
 	}
 }
 
-func TestThePilotDependsOnNoThreadsAndLeavesTheState(t *testing.T) {
+// threeWorkers is a phase.Pool that counts its pieces.
+type threeWorkers struct {
+	*phase.PostProcess
+	pieces atomic.Int32
+}
+
+func (*threeWorkers) Size() int { return 3 }
+
+func (w *threeWorkers) Do(ctx context.Context, piece []byte) ([]byte, error) {
+	w.pieces.Add(1)
+	return w.Piece(ctx, oneStream{cpu.New()}, 2, piece)
+}
+
+func TestThePilotDependsOnNoWorkersOrThreadsAndLeavesTheState(t *testing.T) {
 	var fit *phase.Fit
 	var state []byte
 	file := phasetest.Fit(t, Method, todayAt(5, 8), variedTextures(t, 30), func(f *phase.Fit) { fit, state = f, f.State() })
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 3))
-	if again, err := fit.Result(t.Context()); err != nil || !bytes.Equal(again, file) || !bytes.Equal(fit.State(), state) {
+	workers := &threeWorkers{PostProcess: fit.PostProcess}
+	if again, err := fit.PostProcess.File(t.Context(), workers); err != nil || !bytes.Equal(again, file) || !bytes.Equal(fit.State(), state) {
 		t.Errorf("the file or the state has changed: %v", err)
+	}
+	if n := workers.pieces.Load(); n != 3 {
+		t.Errorf("three workers have got %d pieces", n)
+	}
+	cohort := make([]byte, 4*16*square.Len())
+	for name, piece := range map[string][]byte{"empty": nil, "cut": cohort, "beyond the last cohort": append([]byte{pilotCohorts, 0, 0, 0}, cohort...)} {
+		if _, err := workers.Do(t.Context(), piece); err == nil {
+			t.Errorf("a piece that is %s is not refused", name)
+		}
 	}
 }
 

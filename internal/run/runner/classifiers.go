@@ -66,7 +66,7 @@ func (d *dispatcher) train(ctx context.Context, in evaluate.Inputs, b *trainings
 		g, ctx := errgroup.WithContext(ctx)
 		for i, t := range b.list {
 			c := evaluate.Config(in.Run, 1)
-			c.Pool = fleetPool{recorded}
+			c.Pool = fleetPool{recorded, tasks.PhaseEvaluate}
 			c.Observe = func(step, all int) { progress.advance(i, step, all) }
 			if preloaded[t.Set] != nil || t.Set == evaluate.RealImages {
 				c.Preloaded = string(t.JSON())
@@ -144,11 +144,14 @@ func (t *trainingProgress) report() {
 	t.obs.Progress(watch.Progress{Stage: "classifier", Done: t.done, Total: t.total, Unit: "steps"})
 }
 
-// fleetPool makes a classifier.Pool of a run's workers.
-type fleetPool struct{ workers fleet.Measured }
+// fleetPool makes a classifier.Pool or a phase.Pool of a run's workers.
+type fleetPool struct {
+	workers fleet.Measured
+	phase   string
+}
 
 func (p fleetPool) Size() int { return len(p.workers.Devices()) }
 
 func (p fleetPool) Do(ctx context.Context, piece []byte) ([]byte, error) {
-	return p.workers.Work(ctx, tasks.PhaseEvaluate, piece)
+	return p.workers.Work(ctx, p.phase, piece)
 }

@@ -58,7 +58,7 @@ func (s *privateSteps) take(ctx context.Context, stage string, scored []byte) er
 	if err != nil {
 		return err
 	}
-	if err := saveLearners(ctx, s.prepared, included); err != nil {
+	if err := saveLearners(ctx, s.prepared, s.workers, included); err != nil {
 		return err
 	}
 	if err := s.exec.keepLedger(s.prepared, c); err != nil {
@@ -148,8 +148,9 @@ func runPhases(
 }
 
 // saveLearners writes the learners' results into share/.
-func saveLearners(ctx context.Context, p *prepared, learners []phase.Learner) error {
-	out := &phase.Output{Context: ctx, Folder: p.folder, Recipe: newRecipe(p), Device: drawnOn(p)}
+func saveLearners(ctx context.Context, p *prepared, workers *workerPool, learners []phase.Learner) error {
+	out := &phase.Output{Folder: p.folder, Recipe: newRecipe(p), Device: drawnOn(p)}
+	out.PostProcess = func(fit *phase.Fit) ([]byte, error) { return postProcess(ctx, p, workers, fit) }
 	for _, l := range learners {
 		if err := l.Save(out); err != nil {
 			return err

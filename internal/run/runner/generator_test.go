@@ -170,5 +170,5 @@ func saveModel(r *prepared, m *model) error {
 	if err := descent.Apply(0, make([]int32, mechanisms[r.TrainerIndex].Dim)); err != nil { // moves no weight
 		return err
 	}
-	return saveLearners(context.Background(), r, learners)
+	return saveLearners(context.Background(), r, nil, learners)
 }

@@ -58,6 +58,8 @@ func draftIdentity(resolved *runplan.Plan, data *rundata.Data) *rundir.Identity 
 		Contributions:   task.Version,
 		Headroom:        true,
 		UnitCoins:       resolved.Spec.Guide != nil || resolved.Spec.Direct.IsGuide(),
+
+		PostProcessOnWorkers: resolved.Spec.Sites == nil,
 	}
 }
 

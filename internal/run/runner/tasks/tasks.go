@@ -25,8 +25,9 @@ import (
 // The phases after the private ones. Their parameters, pieces and results are
 // functions of released and public values.
 const (
-	PhaseSample   = "sample"
-	PhaseEvaluate = "evaluate"
+	PhasePostProcess = "post-process"
+	PhaseSample      = "sample"
+	PhaseEvaluate    = "evaluate"
 )
 
 // Factory makes the tasks of a run's phases.
@@ -43,6 +44,7 @@ func (f *Factory) Tasks() (map[string]worker.Task, error) {
 	train := f.Data.Train
 	benchmark := benchmarkTask{Plan: f.Plan, dev: f.Device, threads: f.Threads, measured: map[string]float64{}}
 	tasks := map[string]worker.Task{
+		PhasePostProcess:    &postProcessTask{factory: f},
 		PhaseSample:         &sampleTask{factory: f},
 		PhaseEvaluate:       evaluateTask(&f.Run, phase.Worker{Data: train.Images, Device: f.Device, Threads: f.Threads}),
 		wire.BenchmarkPhase: benchmark,
