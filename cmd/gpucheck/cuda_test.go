@@ -38,8 +38,8 @@ func TestOnTheEmulation(t *testing.T) {
 	if info, err := os.Stat(program); err != nil || info.Size() > 50<<20 {
 		t.Errorf("the binary is too large to carry: %v, %v", info.Size(), err)
 	}
-	t.Run("H100", func(t *testing.T) { checkEmulated(t, program, "90", "cuda-sm90a-bf16-2") })
-	t.Run("T4", func(t *testing.T) { checkEmulated(t, program, "75", "cuda-sm75-f32-simt-2") })
+	t.Run("H100", func(t *testing.T) { checkEmulated(t, program, "90", "cuda-sm90a-bf16-v2-2") })
+	t.Run("T4", func(t *testing.T) { checkEmulated(t, program, "75", "cuda-sm75-f32-simt-v2-2") })
 }
 
 func checkEmulated(t *testing.T, program, capability, kind string) {

@@ -78,6 +78,9 @@ func (s *testbed) opTable(n net, work string, lanes int) (*opTable, error) {
 	table := &opTable{Net: n.name, Work: work, MicroBatch: lanes}
 	at, convolutions, lost := map[string]int{}, 0.0, 0.0
 	for i, op := range j.list.Ops {
+		if times[i] == 0 { // another op's kernel computes it
+			continue
+		}
 		r := s.row(j.list, op, p, lanes, times[i])
 		table.Seconds += r.Seconds
 		if r.Dir == "weights" {

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"runtime"
+	"slices"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/plan"
@@ -24,6 +25,7 @@ type net struct {
 	prototypes    int // channels
 	rank          int
 	batch, copies int
+	torchBatch    int // noised images that PyTorch computes at once; 0: it is not compared
 }
 
 const (
@@ -37,7 +39,7 @@ func (o *options) nets() []net {
 	if o.small {
 		return []net{tiny()}
 	}
-	return []net{cifar(), mnist(), demo()}
+	return []net{cifar(), general(), mnist()}
 }
 
 // cifar has the shape of google/ddpm-cifar10-32, 36 million parameters.
@@ -47,10 +49,18 @@ func cifar() net {
 	c.DownBlockTypes = []string{"DownBlock2D", "AttnDownBlock2D", "DownBlock2D", "DownBlock2D"}
 	c.UpBlockTypes = []string{"UpBlock2D", "UpBlock2D", "AttnUpBlock2D", "UpBlock2D"}
 	c.NormEps, c.FlipSinToCos, c.FreqShift = 1e-6, false, 1
-	return net{name: "cifar", config: c, image: device.Shape{C: 3, H: 32, W: 32}, unshuffle: 1, rank: 8, batch: 2048, copies: 8}.sized()
+	return net{name: "cifar", config: c, image: device.Shape{C: 3, H: 32, W: 32}, unshuffle: 1, rank: 8, batch: 2048, copies: 8, torchBatch: 512}.sized()
 }
 
-// mnist is a run on builtin:omniglot, and demo internal/command/audit/specimen/specimen.yaml: one network, other steps.
+// general has the shape of builtin:general.
+func general() net {
+	c := unet.Defaults()
+	c.BlockOutChannels, c.LayersPerBlock, c.NormNumGroups, c.AttentionHeadDim = []int{24, 48, 64}, 1, 8, 64
+	c.DownBlockTypes, c.UpBlockTypes = slices.Repeat([]string{"DownBlock2D"}, 3), slices.Repeat([]string{"UpBlock2D"}, 3)
+	return net{name: "general", config: c, image: device.Shape{C: 3, H: 32, W: 32}, unshuffle: 1, rank: 8, batch: 4096, copies: 8, torchBatch: 2048}.sized()
+}
+
+// mnist is a run on builtin:omniglot.
 func mnist() net {
 	c := unet.Defaults()
 	c.BlockOutChannels, c.LayersPerBlock, c.NormNumGroups, c.AttentionHeadDim = []int{32, 64}, 1, 8, 64
@@ -58,16 +68,11 @@ func mnist() net {
 	return net{name: "mnist", config: c, image: device.Shape{C: 1, H: 28, W: 28}, unshuffle: 2, prototypes: 1, rank: 4, batch: 1024, copies: 2}.sized()
 }
 
-func demo() net {
-	n := mnist()
-	n.name, n.batch, n.copies = "demo", 512, 1
-	return n
-}
-
 // tiny has little of everything.
 func tiny() net {
 	n := mnist()
 	n.name, n.image, n.rank, n.batch, n.copies = "tiny", device.Shape{C: 1, H: 8, W: 8}, 2, 3, 1
+	n.torchBatch = 4
 	n.config.BlockOutChannels, n.config.NormNumGroups, n.config.AttentionHeadDim = []int{8, 16}, 4, 8
 	return n.sized()
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/conformance"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/device/cuda"
 	"github.com/dploda/dploda/internal/phase/task"
@@ -38,7 +39,7 @@ func stepChecks(o *options) []check {
 	var checks []check
 	for _, p := range precisions {
 		checks = append(checks, inPrecision(p, "against the processor", func(s *testbed) (any, string, error) {
-			want, err := s.sum(n, cpu.New(), 1, ids(examples))
+			want, err := s.sum(n, conformance.AsResident(cpu.New()), 1, ids(examples))
 			if err != nil {
 				return nil, "", err
 			}

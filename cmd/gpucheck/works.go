@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"runtime"
-	"slices"
 	"sync"
 	"time"
 
@@ -31,14 +30,17 @@ var works = []string{finetune, pretrain, sample}
 // computes the other.
 const streams = 2
 
-// eachWork has a check for each work on each network, at the usual micro-batch. It leaves out demo,
-// whose ops are mnist's.
-func (o *options) eachWork(run func(s *testbed, n net, work string, lanes int) (any, string, error)) (checks []check) {
-	lanes := 256
+func (o *options) usualLanes() int {
 	if o.small {
-		lanes = 2
+		return 2
 	}
-	for _, n := range slices.DeleteFunc(o.nets(), func(n net) bool { return n.name == "demo" }) {
+	return 256
+}
+
+// eachWork has a check for each work on each network, at the usual micro-batch.
+func (o *options) eachWork(run func(s *testbed, n net, work string, lanes int) (any, string, error)) (checks []check) {
+	lanes := o.usualLanes()
+	for _, n := range o.nets() {
 		for _, work := range works {
 			checks = append(checks, check{n.name + " " + work, func(s *testbed) (any, string, error) { return run(s, n, work, lanes) }})
 		}
@@ -64,21 +66,28 @@ type kept struct {
 	stream device.Stream
 }
 
+func (k *kept) ran(s device.Stream) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.stream = s
+}
+
 type keptStream struct {
-	device.Stream
+	device.Resident
 	of *kept
 }
 
 func (k *kept) NewStream() (device.Stream, error) {
 	s, err := k.Executable.NewStream()
-	return &keptStream{s, k}, err
+	if err != nil {
+		return nil, err
+	}
+	return &keptStream{s.(device.Resident), k}, nil
 }
 
 func (s *keptStream) Run() error {
-	s.of.mu.Lock()
-	s.of.stream = s.Stream
-	s.of.mu.Unlock()
-	return s.Stream.Run()
+	s.of.ran(s.Resident)
+	return s.Resident.Run()
 }
 
 // job prepares a work of a net on the GPU that is checked.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/dploda/dploda/internal/device/conformance"
 	"github.com/dploda/dploda/internal/device/cpu"
 )
 
@@ -16,7 +17,7 @@ func TestOpsAreTimedOnNumbers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	j, err := n.job(pretrain, cpu.New())
+	j, err := n.job(pretrain, conformance.AsResident(cpu.New()))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/numeric/fmath"
 	"github.com/dploda/dploda/internal/nn/draws"
 )
@@ -126,15 +127,24 @@ func (p *Preparation) NewExample() *Example {
 // (CHW bytes), label and prototype (PrototypeChannels x grid, nil when the
 // network has none). All that is random is a function of d's key, id and k.
 func (p *Preparation) Prepare(e *Example, d *draws.Draws, id uint64, k int, image []uint8, label int, prototype []float32) error {
-	if p.Codec.latent() {
-		return errors.New("the network works on latents: an example is prepared from its image's")
+	values, err := p.Values(e, image)
+	if err != nil {
+		return err
 	}
-	if n := len(e.Target); len(image) != p.Codec.Size() || len(prototype) != len(e.Sample)-n {
-		return fmt.Errorf("an example needs %d bytes of image and %d values of prototype, but has %d and %d", p.Codec.Size(), len(e.Sample)-n, len(image), len(prototype))
+	return p.PrepareValues(e, d, id, k, values, label, prototype)
+}
+
+// Values returns an image (CHW bytes) as PrepareValues takes it, in e's memory.
+func (p *Preparation) Values(e *Example, image []uint8) ([]float32, error) {
+	if p.Codec.latent() {
+		return nil, errors.New("the network works on latents: an example is prepared from its image's")
+	}
+	if len(image) != p.Codec.Size() {
+		return nil, fmt.Errorf("an example needs %d bytes of image, but has %d", p.Codec.Size(), len(image))
 	}
 	Levels(e.image, image)
 	p.Codec.Expand(e.image, e.image[:len(image)])
-	return p.PrepareValues(e, d, id, k, e.image, label, prototype)
+	return e.image, nil
 }
 
 // PrepareValues is Prepare from the values of the codec's source: a latent, or an image in [-1, 1].
@@ -154,6 +164,20 @@ func (p *Preparation) PrepareValues(e *Example, d *draws.Draws, id uint64, k int
 	p.Prediction.Target(e.Target, e.clean, e.noise, a, s)
 	p.condition(e, d.Open(&e.draws, id, uint16(k), draws.Condition), label, prototype)
 	return nil
+}
+
+// PrepareNoise is PrepareValues for a device that draws the noise. It sets e's timestep and class, and returns the noises that
+// make the sample and the target of the clean values in the grid's order. Prototype channels stay zero.
+func (p *Preparation) PrepareNoise(e *Example, d *draws.Draws, id uint64, k uint16, label int) (sample, target device.Noise) {
+	seed := d.Open(&e.draws, id, k, draws.Noise)
+	first, second := seed.Uint64(), seed.Uint64()
+	e.Timestep = p.timestep(d.Open(&e.draws, id, k, draws.Time))
+	p.condition(e, d.Open(&e.draws, id, k, draws.Condition), label, nil)
+	a, s := p.Tables.Signal[e.Timestep], p.Tables.Noise[e.Timestep]
+	sample = device.Noise{Seed: [4]uint32{uint32(first), uint32(first >> 32), uint32(second), uint32(second >> 32)}, Signal: a, Noise: s, Count: int32(len(e.Target))}
+	target = sample
+	target.Signal, target.Noise = p.Prediction.weights(a, s)
+	return sample, target
 }
 
 func (p *Preparation) timestep(s *draws.Stream) int {

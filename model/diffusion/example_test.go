@@ -187,3 +187,29 @@ func BenchmarkPrepare28(b *testing.B) {
 		}
 	}
 }
+
+// TestPreparedNoiseIsWhatItSays: a device that applies the two noises gets a sample and a target that imply the image.
+func TestPreparedNoiseIsWhatItSays(t *testing.T) {
+	for _, prediction := range []Prediction{Epsilon, Velocity} {
+		p, d := testPreparation(t), draws.New(draws.SeedKey(1, ""))
+		p.Prediction = prediction
+		e, host, image := p.NewExample(), p.NewExample(), testImage(p.Codec)
+		if err := p.Prepare(host, d, 5, 2, image, 4, testPrototype()); err != nil {
+			t.Fatal(err)
+		}
+		sample, target := p.PrepareNoise(e, d, 5, 2, 4)
+		if e.Timestep != host.Timestep || e.Class != host.Class {
+			t.Errorf("timestep %d and class %d, but on the host %d and %d", e.Timestep, e.Class, host.Timestep, host.Class)
+		}
+		x, y, implied := slices.Clone(host.clean), slices.Clone(host.clean), make([]float32, len(host.clean))
+		sample.Apply(x)
+		target.Apply(y)
+		prediction.Clean(implied, x, y, p.Tables.Signal[e.Timestep], p.Tables.Noise[e.Timestep])
+		near(t, string(prediction), implied, host.clean, 1e-5)
+		otherCopy, _ := p.PrepareNoise(e, d, 5, 3, 4)
+		otherExample, _ := p.PrepareNoise(e, d, 6, 2, 4)
+		if sample.Seed == otherCopy.Seed || sample.Seed == otherExample.Seed || slices.Equal(x, host.clean) {
+			t.Error("an example's copy has no noise of its own")
+		}
+	}
+}

@@ -38,6 +38,14 @@ func (p Prediction) Target(dst, clean, noise []float32, a, s float32) {
 	kernel.Combine(dst, a, noise, -s, clean)
 }
 
+// weights are those of clean and of noise in Target.
+func (p Prediction) weights(a, s float32) (clean, noise float32) {
+	if p == Epsilon {
+		return 0, 1
+	}
+	return -s, a
+}
+
 // Clean fills dst with the x0 that a prediction at x implies.
 func (p Prediction) Clean(dst, x, predicted []float32, a, s float32) {
 	if p == Epsilon {

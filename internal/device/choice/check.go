@@ -183,9 +183,9 @@ func wave(n, phase int, size float64) []float32 {
 }
 
 // checkList has the ops that fine-tuning spends its time in: convolutions, a norm,
-// attention. One convolution is wide, for which GPUs have kernels of their own.
+// attention. One convolution is wide and has an adapter, for which GPUs have kernels of their own.
 func checkList() (*device.OpList, error) {
-	const channels, wide = 16, 128
+	const channels, wide, rank = 16, 128, 4
 	b := device.NewBuilder()
 	shape := device.Shape{C: channels, H: 8, W: 8}
 	x := b.Conv2D(b.Input("image", shape), b.Param("first", true, channels, channels, 3, 3), device.NoParam, device.Pad(1))
@@ -194,7 +194,9 @@ func checkList() (*device.OpList, error) {
 		return b.Linear(x, b.Param(name, false, channels, channels), device.NoParam)
 	}
 	x = b.Add(x, b.Attention(linear("query"), linear("key"), linear("value"), 2))
-	x = b.Conv2D(x, b.Param("wide", false, wide, channels, 3, 3), device.NoParam, device.Pad(1))
+	frozen := b.Conv2D(x, b.Param("wide", false, wide, channels, 3, 3), device.NoParam, device.Pad(1))
+	low := b.SiLU(b.Conv2D(x, b.Param("down", true, rank, channels, 3, 3), device.NoParam, device.Pad(1)))
+	x = b.Add(frozen, b.Conv2D(low, b.Param("up", true, wide, rank, 1, 1), device.NoParam, device.Pad(0)))
 	x = b.Conv2D(x, b.Param("last", true, channels, wide, 3, 3), device.NoParam, device.Pad(1))
 	loss := b.MSE(x, b.Input("target", shape), b.Input("weight", device.Shape{C: 1, H: 1, W: 1}))
 	return b.Gradient(loss, device.PerExample)

@@ -25,6 +25,9 @@ const integers = "cpu-i16"
 // processorKind matches those of all machines and versions.
 var processorKind = regexp.MustCompile(`^cpu-(f32|i16|bf16(-[0-9a-z]+)*)-[1-9][0-9]*$`)
 
+// firstGPUKind matches those of the first version, whose names have none.
+var firstGPUKind = regexp.MustCompile(`^(cuda-sm\w+-(?:bf16|f32|f32-simt))-([0-9]+)$`)
+
 // GPU reports whether a kind of device is a GPU's, and not a processor's.
 func GPU(kind string) bool { return strings.HasPrefix(kind, "cuda-") }
 
@@ -32,7 +35,7 @@ func GPU(kind string) bool { return strings.HasPrefix(kind, "cuda-") }
 func Float32(kind string) bool { return strings.HasPrefix(kind, "cpu-f32-") }
 
 // Successor returns the device type that computes in the place of a stored or configured one: the
-// same, or the present version of a processor's arithmetic.
+// same, or the present version of its arithmetic.
 func Successor(kind string) string {
 	switch {
 	case slices.Contains([]string{"cpu-f32-1", "cpu-f32-2", "cpu-f32-3"}, kind):
@@ -40,7 +43,7 @@ func Successor(kind string) string {
 	case BFloat16(kind) && strings.HasSuffix(kind, "-1"):
 		return strings.TrimSuffix(kind, "1") + "2"
 	}
-	return kind
+	return firstGPUKind.ReplaceAllString(kind, "$1-v2-$2")
 }
 
 // Named returns what an adapter says of the device type that trained it: a processor's, or nothing.
@@ -75,7 +78,7 @@ func Lanes(kind string) (int, error) {
 	if n, err := strconv.Atoi(kind[strings.LastIndex(kind, "-")+1:]); err == nil && GPU(kind) && n >= 1 && n <= maxBatch {
 		return n, nil
 	}
-	return 0, fmt.Errorf("%q is no device type that this version of dploda knows; it knows those of processors, such as %s and cpu-bf16-2, and of GPUs, such as cuda-sm90-bf16-256", kind, processor.Kind())
+	return 0, fmt.Errorf("%q is no device type that this version of dploda knows; it knows those of processors, such as %s and cpu-bf16-2, and of GPUs, such as cuda-sm90a-bf16-v2-256", kind, processor.Kind())
 }
 
 // allowed are those of a processor's kinds that the choice leaves, the fastest first.

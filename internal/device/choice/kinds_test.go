@@ -69,7 +69,7 @@ func (n *notes) Note(text string) { *n = append(*n, text) }
 
 // TestWorkKeepsItsKind unless the person has chosen another one, also beside a GPU.
 func TestWorkKeepsItsKind(t *testing.T) {
-	const old, gpuKind = "cpu-f32-2", "cuda-sm90-bf16-26"
+	const old, gpuKind = "cpu-f32-2", "cuda-sm90-bf16-v2-26"
 	newest := cpu.New().Kind()
 	gpu := fakeGPUs(1, func(Choice, int) (device.Device, error) { return renamed{cpu.New(), gpuKind}, nil })
 	defer Use(Process())
@@ -107,11 +107,22 @@ func (r renamed) Kind() string { return r.kind }
 
 // TestAGPUDrawsWhatFloat32Trained, as fast as it can; bfloat16 is asked for by name.
 func TestAGPUDrawsWhatFloat32Trained(t *testing.T) {
-	const kind = "cuda-sm90-bf16-26"
+	const kind = "cuda-sm90-bf16-v2-26"
 	gpu := &Device{Device: renamed{cpu.New(), kind}}
 	for named, want := range map[string]string{"": kind, "cpu-f32-4": kind, "cpu-bf16-2": "cpu-bf16-2", "cpu-i16-1": "cpu-i16-1"} {
 		if got := gpu.Drawing(named); got != want {
 			t.Errorf("an adapter that names %q is drawn on %s, want %s", named, got, want)
+		}
+	}
+}
+
+// TestAGPUsFirstVersionMeansTodays: a config or a stopped run may name it.
+func TestAGPUsFirstVersionMeansTodays(t *testing.T) {
+	for named, want := range map[string]string{
+		"cuda-sm90a-bf16-256": "cuda-sm90a-bf16-v2-256", "cuda-sm75-f32-simt-2": "cuda-sm75-f32-simt-v2-2", "cuda-sm80-f32-v2-64": "cuda-sm80-f32-v2-64",
+	} {
+		if got := Successor(named); got != want {
+			t.Errorf("%s means %s, want %s", named, got, want)
 		}
 	}
 }

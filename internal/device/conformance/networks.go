@@ -16,7 +16,7 @@ func networks() []Case {
 	for seed := range 12 {
 		cases = append(cases, randomNetwork(fmt.Sprintf("random network %d", seed)))
 	}
-	return cases
+	return append(cases, adaptedBlocks()...)
 }
 
 // layers names parameters by the order of use.

@@ -14,11 +14,11 @@ type step func(*stream)
 // compiler turns an op list into the steps of one pass. Once compiled it is a stream's plan.
 type compiler struct {
 	gpu         *gpu
-	list        *device.OpList
-	batch, pass int       // lanes of the micro-batch, and of one pass over it
-	layouts     []*layout // by value
-	arena       int64     // bytes
-	scratch     int64     // bytes that ops work in
+	list        *device.OpList // fused
+	batch, pass int            // lanes of the micro-batch, and of one pass over it
+	layouts     []*layout      // by value
+	arena       int64          // bytes
+	scratch     int64          // bytes that ops work in
 	store       weightStore
 	reorders    []func(order []int32) // set the flat coordinates of a stream's gradient
 	steps       []step                // by op
@@ -31,7 +31,7 @@ func (d *gpu) Compile(l *device.OpList) (device.Executable, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newExecutable(plans)
+	return newExecutable(l, plans)
 }
 
 func (c *compiler) compile() error {
@@ -46,7 +46,7 @@ func (c *compiler) compile() error {
 }
 
 // place lays out the arena by the values' lifetimes.
-func (c *compiler) place() {
+func (c *compiler) place(formats []format) {
 	heads := map[device.Value]int{} // of the probabilities of attention
 	for _, op := range c.list.Ops {
 		switch o := op.(type) {
@@ -56,14 +56,11 @@ func (c *compiler) place() {
 			heads[o.P], heads[o.DP] = o.Heads, o.Heads
 		}
 	}
-	sizes, steered, sequences, sensitive := make([]int, len(c.list.Shapes)), steeredOnly(c.list), sequences(c.list), sensitive(c.list)
+	sizes := make([]int, len(c.list.Shapes))
 	for v, s := range c.list.Shapes {
-		l := &layout{Shape: s, format: c.format(s, sequences[device.Value(v)]), rows: s.H * s.W, stride: 8 * octets(s.C)}
+		l := &layout{Shape: s, format: formats[v], rows: s.H * s.W, stride: 8 * octets(s.C)}
 		if n := heads[device.Value(v)]; n > 0 {
 			l.rows, l.stride = n*s.H, 8*octets(s.W)
-		}
-		if steered[v] || sensitive[device.Value(v)] {
-			l.format = float32Format
 		}
 		c.layouts = append(c.layouts, l)
 		sizes[v] = int(l.size(c.pass))
@@ -75,12 +72,15 @@ func (c *compiler) place() {
 	c.arena = int64(total)
 }
 
-// format keeps vectors in float32: they are small, and losses are among them.
-func (c *compiler) format(s device.Shape, sequence bool) format {
-	if c.gpu.Precision != BFloat16 || s.H*s.W == 1 && !sequence {
-		return float32Format
+// formats returns how each value is stored. Vectors stay in float32: they are small, and losses are among them.
+func (d *gpu) formats(l *device.OpList) []format {
+	formats, steered, sequences, sensitive := make([]format, len(l.Shapes)), steeredOnly(l), sequences(l), sensitive(l)
+	for v, s := range l.Shapes {
+		if d.Precision == BFloat16 && (s.H*s.W > 1 || sequences[device.Value(v)]) && !steered[v] && !sensitive[device.Value(v)] {
+			formats[v] = bfloat16Format
+		}
 	}
-	return bfloat16Format
+	return formats
 }
 
 func (c *compiler) layout(v device.Value) *layout { return c.layouts[v] }
@@ -91,6 +91,14 @@ func (c *compiler) step(op device.Op) step {
 		return s
 	}
 	switch o := op.(type) {
+	case absorbed:
+		return func(*stream) {}
+	case *fusedConvolution:
+		return c.fusedConvolution(o)
+	case *downGradient:
+		return c.downGradient(o)
+	case *upGradient:
+		return c.upGradient(o)
 	case *device.Convolution:
 		return c.convolution(o)
 	case *device.ConvolutionData:

@@ -107,7 +107,7 @@ func New(t *driver.Table, o Options) (device.Device, error) {
 // dimension.
 const maxLanes = 4096
 
-// Kind names the GPU's architecture and the arithmetic. The micro-batch is part of it:
+// Kind names the GPU's architecture, and the arithmetic with its version. The micro-batch is part of it:
 // summed gradients are added in its order.
 func (d *gpu) Kind() string {
 	if d.about.Simulated {
@@ -117,7 +117,7 @@ func (d *gpu) Kind() string {
 	if d.groups {
 		units = "a" // as NVIDIA's compilers call it
 	}
-	return fmt.Sprintf("cuda-sm%d%d%s-%s-%d", d.about.Major, d.about.Minor, units, d.Precision, d.Options.Lanes)
+	return fmt.Sprintf("cuda-sm%d%d%s-%s-v2-%d", d.about.Major, d.about.Minor, units, d.Precision, d.Options.Lanes)
 }
 
 func (d *gpu) Lanes() int { return d.batch }

@@ -20,8 +20,9 @@ type executable struct {
 	store    weightStore
 	inputs   map[string]slot
 	indexes  map[string]slot
+	noises   map[string]slot // by input
 	outputs  map[string]slot
-	incoming int // bytes of all inputs and indexes of all lanes
+	incoming int // bytes of all inputs, indexes and noises of all lanes
 	outgoing int // bytes of all outputs of all lanes
 
 	weights   driver.Address
@@ -41,12 +42,12 @@ type executable struct {
 // [lane][channel][pixel] in float32, or an int32 of each lane.
 type slot struct {
 	value  device.Value
-	index  int // its position among the list's inputs and then indexes
+	index  int // its position among the list's inputs, then indexes, then noises
 	offset int // bytes
 	size   int // numbers of a lane
 }
 
-func newExecutable(plans []*compiler) (*executable, error) {
+func newExecutable(l *device.OpList, plans []*compiler) (*executable, error) {
 	c := plans[0] // weights and gradients lie alike in all
 	order := make([]int32, c.list.Trainable())
 	for i := range order {
@@ -56,8 +57,8 @@ func newExecutable(plans []*compiler) (*executable, error) {
 		reorder(order)
 	}
 	e := &executable{
-		gpu: c.gpu, list: c.list, plans: plans, store: c.store,
-		inputs: map[string]slot{}, indexes: map[string]slot{}, outputs: map[string]slot{},
+		gpu: c.gpu, list: l, plans: plans, store: c.store,
+		inputs: map[string]slot{}, indexes: map[string]slot{}, noises: map[string]slot{}, outputs: map[string]slot{},
 		flatOrder: order, set: make([]bool, len(c.store.params)), names: map[string]device.ParamID{},
 	}
 	for i, in := range c.list.Inputs {
@@ -67,6 +68,10 @@ func newExecutable(plans []*compiler) (*executable, error) {
 	for i, in := range c.list.Indexes {
 		e.indexes[in.Name] = slot{index: len(e.inputs) + i, offset: e.incoming, size: 1}
 		e.incoming += 4 * c.batch
+	}
+	for _, in := range c.list.Inputs {
+		e.noises[in.Name] = slot{index: len(e.inputs) + len(e.indexes) + len(e.noises), offset: e.incoming, size: noiseWords}
+		e.incoming += 4 * c.batch * noiseWords
 	}
 	for _, out := range c.list.Outputs {
 		e.outputs[out.Name] = slot{value: out.Value, offset: e.outgoing, size: c.list.Shapes[out.Value].Len()}

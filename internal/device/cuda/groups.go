@@ -40,12 +40,18 @@ func (d *gpu) tryGroups() error {
 // does without them, and is slower.
 func WrongGroups(d device.Device) error { return d.(*gpu).wrong }
 
-// trial convolves images that fill a tile of groups: each of their warps has its rows.
+// trial convolves images in the two ways of groups, with an adapter from patches and then as a plain product.
+// The images fill a tile of each, so that all warps have rows.
 func (d *gpu) trial() ([]float32, error) {
-	const in, out, side = 64, 128, 4
+	const in, out, rank, side = 16, 128, 8, 8
 	b := device.NewBuilder()
-	y := b.Conv2D(b.Input("x", device.Shape{C: in, H: side, W: side}), b.Param("w", false, out, in, 3, 3), device.NoParam, device.Pad(1))
-	b.Output("y", y)
+	conv := func(name string, x device.Value, out, kernel int, c device.Conv) device.Value {
+		return b.Conv2D(x, b.Param(name, false, out, b.Shape(x).C, kernel, kernel), device.NoParam, c)
+	}
+	image := b.Input("x", device.Shape{C: in, H: side, W: side})
+	y := conv("frozen", image, out, 3, device.Pad(1))
+	b.Output("adapted", b.Add(y, conv("up", b.SiLU(conv("down", image, rank, 3, device.Pad(1))), out, 1, device.Pad(0))))
+	b.Output("plain", conv("smaller", image, out, 2, device.Pad(0)))
 	l, err := b.Forward()
 	if err != nil {
 		return nil, err
@@ -55,15 +61,17 @@ func (d *gpu) trial() ([]float32, error) {
 		return nil, err
 	}
 	defer device.Close(e)
-	if err := e.SetParam("w", spread(out*in*9, 0.1)); err != nil {
-		return nil, err
+	for _, p := range l.Params() {
+		if err := e.SetParam(p.Name, spread(p.Len(), 0.1)); err != nil {
+			return nil, err
+		}
 	}
 	s, err := e.NewStream()
 	if err != nil {
 		return nil, err
 	}
-	lanes := min(widest.rows/(side*side), d.Lanes())
-	first, x, got := d.Lanes()-lanes, spread(lanes*in*side*side, 1), make([]float32, lanes*out*side*side)
+	lanes := min(tileRows/(side*side), d.Lanes())
+	first, x := d.Lanes()-lanes, spread(lanes*in*side*side, 1)
 	for i := range lanes {
 		if err := s.SetInput("x", first+i, x[i*in*side*side:][:in*side*side]); err != nil {
 			return nil, err
@@ -72,9 +80,14 @@ func (d *gpu) trial() ([]float32, error) {
 	if err := s.Run(); err != nil {
 		return nil, err
 	}
-	for i := range lanes {
-		if err := s.Output("y", first+i, got[i*out*side*side:][:out*side*side]); err != nil {
-			return nil, err
+	var got []float32
+	for _, output := range l.Outputs {
+		for i := range lanes {
+			y := make([]float32, l.Shapes[output.Value].Len())
+			if err := s.Output(output.Name, first+i, y); err != nil {
+				return nil, err
+			}
+			got = append(got, y...)
 		}
 	}
 	return got, nil

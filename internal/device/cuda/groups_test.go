@@ -53,3 +53,27 @@ func TestWrongGroupsAreNotUsed(t *testing.T) {
 		t.Errorf("%s trusts groups of warps that compute wrongly", d.Kind())
 	}
 }
+
+// TestAWrongConvolutionIsNotUsed has a GPU whose convolutions by groups leave the adapter out.
+func TestAWrongConvolutionIsNotUsed(t *testing.T) {
+	table, err := driver.Open(emulation.Library(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	faulty := *table
+	faulty.Launch = func(s driver.Stream, l driver.Launch) error {
+		if len(l.Args) == int(unsafe.Sizeof(convolutionArgs{})) {
+			args := *(*convolutionArgs)(unsafe.Pointer(unsafe.SliceData(l.Args)))
+			args.scale = 0
+			l.Args = asBytes([]convolutionArgs{args})
+		}
+		return table.Launch(s, l)
+	}
+	d, err := New(&faulty, Options{Precision: BFloat16, Lanes: 4})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if d.(*gpu).groups || WrongGroups(d) == nil {
+		t.Errorf("%s trusts convolutions that compute wrongly", d.Kind())
+	}
+}

@@ -11,35 +11,59 @@ import (
 // lanes is what a stream needs to give out gradients, clipped and summed or as they
 // are.
 type lanes struct {
-	in, out transfer
+	scales  transfer       // a float64 of each lane
+	answers transfer       // each lane's squared norm, and then whether each counts
+	partial driver.Address // kernels' Lanes.partial
+	vector  transfer       // on the GPU the sum of the integers; on the host whatever is being fetched
+	holds   bool           // Accumulate leaves the sum on the GPU
 }
 
-// In the memory of lanes: in has a scale of each lane; out its squared norm, whether
-// it counts, and the sum of the integers.
-func (s *stream) keepOffset() int { return 8 * s.executable.Lanes() }
-func (s *stream) sumOffset() int  { return 12 * s.executable.Lanes() }
+// partSize is how many numbers of a gradient one block adds up: that of kernels/gradient.cuh.
+const partSize = 1 << 14
+
+func (e *executable) gradientParts() int { return (e.list.Trainable() + partSize - 1) / partSize }
 
 func (s *stream) openLanes() (err error) {
-	if s.lanes.in, err = newTransfer(s, 8*s.executable.Lanes()); err != nil {
+	e := s.executable
+	if s.lanes.scales, err = newTransfer(s, 8*e.Lanes()); err != nil {
 		return err
 	}
-	s.lanes.out, err = newTransfer(s, s.sumOffset()+4*s.executable.list.Trainable())
-	return err
+	if s.lanes.answers, err = newTransfer(s, 12*e.Lanes()); err != nil {
+		return err
+	}
+	if s.lanes.partial, err = s.allocate(int64(8 * e.Lanes() * e.gradientParts())); err != nil {
+		return err
+	}
+	if s.lanes.vector, err = newTransfer(s, 4*e.list.Trainable()); err != nil {
+		return err
+	}
+	return s.run(func() { s.clear(s.lanes.vector.gpu, len(s.lanes.vector.host)) })
+}
+
+func (s *stream) clear(at driver.Address, bytes int) {
+	s.check(s.driver().Clear(s.cuda, at, int64(bytes)))
 }
 
 // lanesArgs are kernels' Lanes.
 type lanesArgs struct {
-	gradient, norm, scale, keep, sum, order driver.Address
-	limit                                   uint64
-	size, lanes                             int32
+	gradient, norm, scale, keep, sum, partial driver.Address
+	limit                                     uint64
+	size, lanes, parts, _                     int32
 }
 
 func (s *stream) lanesArgs(n int, limit uint64) lanesArgs {
-	out := s.lanes.out.gpu
+	e, l := s.executable, s.lanes
 	return lanesArgs{
-		gradient: s.gradient, norm: out, scale: s.lanes.in.gpu, keep: out + driver.Address(s.keepOffset()), sum: out + driver.Address(s.sumOffset()),
-		order: s.executable.order, limit: limit, size: int32(s.executable.list.Trainable()), lanes: int32(n),
+		gradient: s.gradient, norm: l.answers.gpu, scale: l.scales.gpu, keep: l.answers.gpu + driver.Address(8*e.Lanes()), sum: l.vector.gpu, partial: l.partial,
+		limit: limit, size: int32(e.list.Trainable()), lanes: int32(n), parts: int32(e.gradientParts()),
 	}
+}
+
+// overLanes reduces each lane's gradient by one kernel for its parts and one for their total, and downloads the answers.
+func (s *stream) overLanes(parts, total string, args lanesArgs) {
+	launch(s, parts, [3]int{int(args.parts), int(args.lanes), 1}, 256*8, args)
+	launch(s, total, blocks(int(args.lanes)), 0, args)
+	s.check(s.driver().CopyOut(s.cuda, s.lanes.answers.at, s.lanes.answers.gpu, int64(len(s.lanes.answers.host))))
 }
 
 // laneGradient is where an example's own gradient begins.
@@ -47,27 +71,28 @@ func (s *stream) laneGradient(lane int) driver.Address {
 	return s.gradient + driver.Address(4*lane*s.executable.list.Trainable())
 }
 
-// ZeroGradient also forgets what was summed of it.
+// ZeroGradient also forgets the gradients' norms.
 func (s *stream) ZeroGradient() {
-	if s.executable.closed.Load() {
+	e, l := s.executable, s.lanes
+	if e.closed.Load() || e.list.Mode == device.NoGradient {
 		return
 	}
 	defer runtime.KeepAlive(s)
 	err := s.run(func() {
-		s.check(s.driver().Clear(s.cuda, s.gradient, 4*s.executable.gradientSize()))
-		if s.lanes.out.host != nil {
-			s.check(s.driver().Clear(s.cuda, s.lanes.out.gpu, int64(len(s.lanes.out.host))))
-		}
+		s.clear(s.gradient, int(4*e.gradientSize()))
+		s.clear(l.scales.gpu, len(l.scales.host))
+		s.clear(l.answers.gpu, len(l.answers.host))
+		s.clear(l.partial, 8*e.Lanes()*e.gradientParts())
 	})
-	clear(s.lanes.in.host)
-	clear(s.lanes.out.host)
+	clear(l.scales.host)
+	clear(l.answers.host)
 	s.check(err) // the next method that can return it does
 }
 
 // fetch brings numbers of the gradient to the host and gives them to use.
 func (s *stream) fetch(from driver.Address, n int, use func([]float32)) error {
 	defer runtime.KeepAlive(s)
-	out := s.lanes.out
+	out := s.lanes.vector
 	if err := s.run(func() { s.check(s.driver().CopyOut(s.cuda, out.at, from, 4*int64(n))) }); err != nil {
 		return err
 	}
@@ -118,12 +143,9 @@ func (s *stream) SquaredNorms(dst []float64) error {
 	if len(dst) != n {
 		return fmt.Errorf("cuda: %d norms for %d lanes", len(dst), n)
 	}
-	err := s.run(func() {
-		launch(s, "squared_norms", [3]int{n, 1, 1}, 256*8, s.lanesArgs(n, 0))
-		s.check(s.driver().CopyOut(s.cuda, s.lanes.out.at, s.lanes.out.gpu, int64(8*n)))
-	})
+	err := s.run(func() { s.overLanes("squared_norms", "total_norms", s.lanesArgs(n, 0)) })
 	if err == nil {
-		copy(dst, numbers[float64](s.lanes.out.host, n))
+		copy(dst, numbers[float64](s.lanes.answers.host, n))
 	}
 	return err
 }
@@ -142,21 +164,42 @@ func (s *stream) Accumulate(n int, scale []float64, limitSq uint64, sum []int32,
 	if n == 0 {
 		return nil
 	}
-	out := s.lanes.out
 	if err := s.run(func() {
-		copy(numbers[float64](s.lanes.in.host, n), scale)
-		s.check(s.driver().CopyIn(s.cuda, s.lanes.in.gpu, s.lanes.in.at, int64(8*n)))
-		launch(s, "quantize", [3]int{n, 1, 1}, 256*8, s.lanesArgs(n, limitSq))
+		copy(numbers[float64](s.lanes.scales.host, n), scale)
+		s.check(s.driver().CopyIn(s.cuda, s.lanes.scales.gpu, s.lanes.scales.at, int64(8*n)))
+		s.overLanes("squared_integers", "decide", s.lanesArgs(n, limitSq))
 		launch(s, "integers", blocks(len(sum)), 0, s.lanesArgs(n, limitSq))
-		s.check(s.driver().CopyOut(s.cuda, out.at, out.gpu, int64(len(out.host))))
 	}); err != nil {
 		return err
 	}
-	for lane, k := range numbers[int32](out.host[s.keepOffset():], n) {
+	for lane, k := range numbers[int32](s.lanes.answers.host[8*s.executable.Lanes():], n) {
 		kept[lane] = k != 0
 	}
-	for i, v := range numbers[int32](out.host[s.sumOffset():], len(sum)) {
-		sum[i] += v
+	if s.lanes.holds {
+		return nil
 	}
+	return s.TakeSum(sum)
+}
+
+// HoldSum implements [device.Resident].
+func (s *stream) HoldSum() { s.lanes.holds = true }
+
+// TakeSum implements [device.Resident].
+func (s *stream) TakeSum(sum []int32) error {
+	defer runtime.KeepAlive(s)
+	if err := s.executable.list.CheckVector("sum", len(sum)); err != nil {
+		return err
+	}
+	v := s.lanes.vector
+	if err := s.run(func() {
+		s.check(s.driver().CopyOut(s.cuda, v.at, v.gpu, int64(len(v.host))))
+		s.clear(v.gpu, len(v.host))
+	}); err != nil {
+		return err
+	}
+	for i, x := range numbers[int32](v.host, len(sum)) {
+		sum[s.executable.flatOrder[i]] += x
+	}
+	clear(v.host)
 	return nil
 }

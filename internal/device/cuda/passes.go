@@ -18,12 +18,14 @@ const memoryShare = 3
 func (d *gpu) plans(l *device.OpList, batch int) ([]*compiler, error) {
 	var plans []*compiler
 	var refusal error
+	formats := d.formats(l)
+	fused := d.fuse(l, formats)
 	for pass := batch; pass > 0; pass-- {
 		if batch%pass != 0 {
 			continue
 		}
-		c := &compiler{gpu: d, list: l, batch: batch, pass: pass, store: newWeightStore(l.Params())}
-		c.place()
+		c := &compiler{gpu: d, list: fused, batch: batch, pass: pass, store: newWeightStore(l.Params())}
+		c.place(formats)
 		if refusal = c.checkSizes(); refusal != nil {
 			continue
 		}

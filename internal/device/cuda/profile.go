@@ -44,14 +44,16 @@ func (p *profile) add(s *stream) error {
 				if err != nil {
 					return err
 				}
-				p.times[i] += time.Duration(seconds * float64(time.Second))
+				if at := origin(s.plan.list, i); at >= 0 {
+					p.times[at] += time.Duration(seconds * float64(time.Second))
+				}
 			}
 		}
 		return nil
 	})
 }
 
-// OpTimes implements [device.Profiler].
+// OpTimes implements [device.Profiler]. An op that was fused into another has no time.
 func (s *stream) OpTimes() []time.Duration {
 	if s.profile == nil {
 		return nil

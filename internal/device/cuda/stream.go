@@ -189,19 +189,20 @@ func (s *stream) launchAll(mark func(event int)) {
 // transferArgs are kernels' Transfer.
 type transferArgs struct {
 	value                   tensor
-	flat                    driver.Address
+	flat, noise             driver.Address
 	lanes, channels, pixels int32
 	_                       int32
 }
 
 func (s *stream) transferArgs(v slot, flat driver.Address) ([3]int, transferArgs) {
 	l, n := s.plan.layouts[v.value], s.plan.pass
-	return blocks(n * l.Len()), transferArgs{l.of(s), flat + driver.Address(v.offset+4*s.first*v.size), int32(n), int32(l.C), int32(l.H * l.W), 0}
+	return blocks(n * l.rows * octets(l.C)), transferArgs{l.of(s), flat + driver.Address(v.offset+4*s.first*v.size), 0, int32(n), int32(l.C), int32(l.H * l.W), 0}
 }
 
 func (s *stream) load() {
 	for _, in := range s.executable.list.Inputs {
 		grid, args := s.transferArgs(s.executable.inputs[in.Name], s.in.gpu)
+		args.noise = s.in.gpu + driver.Address(s.executable.noises[in.Name].offset+4*s.first*noiseWords)
 		launch(s, "load", grid, 0, args)
 	}
 }
@@ -296,10 +297,14 @@ func (s *stream) Run() error {
 	if err := s.executable.checkParams(); err != nil {
 		return err
 	}
-	s.newOutputs = true
+	lossOnly := s.executable.outgoing == 4*s.executable.Lanes() // copying a number of each lane takes less than another wait
+	s.newOutputs = !lossOnly
 	err := s.run(func() {
 		s.uploadInputs()
 		s.check(s.driver().LaunchGraph(s.graph, s.cuda))
+		if lossOnly {
+			s.copyOutputs()
+		}
 	})
 	if err != nil || s.profile == nil {
 		return err

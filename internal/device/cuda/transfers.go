@@ -1,7 +1,9 @@
 package cuda
 
 import (
+	"runtime"
 	"slices"
+	"unsafe"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cuda/driver"
@@ -10,12 +12,12 @@ import (
 // Inputs stay on the GPU from one Run to the next, with what ops did to them in place. A Run uploads
 // only what was set since the last, and outputs are downloaded when the first is asked for.
 
-// staleInputs says, for each input and then each index, which lanes the host has set anew.
+// staleInputs says, for each input, index and noise, which lanes the host has set anew.
 // Goroutines may mark different lanes at once.
 type staleInputs [][]bool
 
 func newStaleInputs(e *executable) (stale staleInputs) {
-	for range len(e.inputs) + len(e.indexes) {
+	for range e.incomingSlots() {
 		stale = append(stale, slices.Repeat([]bool{true}, e.Lanes()))
 	}
 	return stale
@@ -54,6 +56,9 @@ func (e *executable) incomingSlots() (slots []slot) {
 	for _, in := range e.list.Indexes {
 		slots = append(slots, e.indexes[in.Name])
 	}
+	for _, in := range e.list.Inputs {
+		slots = append(slots, e.noises[in.Name])
+	}
 	return slots
 }
 
@@ -75,7 +80,26 @@ func (s *stream) downloadOutputs() error {
 	if !s.newOutputs {
 		return nil
 	}
-	err := s.run(func() { s.check(s.driver().CopyOut(s.cuda, s.out.at, s.out.gpu, int64(s.executable.outgoing))) })
+	err := s.run(s.copyOutputs)
 	s.newOutputs = err != nil
 	return err
+}
+
+func (s *stream) copyOutputs() {
+	s.check(s.driver().CopyOut(s.cuda, s.out.at, s.out.gpu, int64(s.executable.outgoing)))
+}
+
+// noiseWords is the size of kernels' Noise, which has the fields of [device.Noise].
+const noiseWords = int(unsafe.Sizeof(device.Noise{}) / 4)
+
+// SetNoise implements [device.Resident].
+func (s *stream) SetNoise(name string, lane int, n device.Noise) error {
+	defer runtime.KeepAlive(s)
+	words, err := s.find("input", s.executable.noises, s.in, name, lane, noiseWords)
+	if err != nil {
+		return err
+	}
+	copy(asBytes(words), asBytes([]device.Noise{n}))
+	s.stale[s.executable.noises[name].index][lane] = true
+	return nil
 }

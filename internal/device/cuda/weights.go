@@ -9,11 +9,12 @@ import (
 // the trainable ones in the order of the flat vector, then the orders in which
 // matrix products read them, and ops' constant tables.
 type weightStore struct {
-	params []device.Param
-	raw    []int64 // bytes from the start, by parameter
-	packed []packing
-	tables map[string]int64 // bytes from the start, by content
-	size   int64            // bytes
+	params  []device.Param
+	raw     []int64           // bytes from the start, by parameter
+	packed  map[packing]int64 // bytes from the start
+	packers [][]step          // by parameter: the kernels that bring it into its orders
+	tables  map[string]int64  // bytes from the start, by content
+	size    int64             // bytes
 }
 
 // packing is a weight as rows of (tap, channel): of its output channels or, if
@@ -22,11 +23,10 @@ type packing struct {
 	param     device.ParamID
 	exchanged bool
 	format    format
-	offset    int64
 }
 
 func newWeightStore(params []device.Param) weightStore {
-	w, trainable := weightStore{params: params, tables: map[string]int64{}}, 0
+	w, trainable := weightStore{params: params, packed: map[packing]int64{}, packers: make([][]step, len(params)), tables: map[string]int64{}}, 0
 	for _, p := range w.params {
 		if p.Trainable {
 			trainable += p.Len()
@@ -47,30 +47,41 @@ func newWeightStore(params []device.Param) weightStore {
 
 func aligned(bytes int64) int64 { return (bytes + 255) / 256 * 256 }
 
+// reserve returns the offset of so many new bytes.
+func (w *weightStore) reserve(bytes int64) int64 {
+	offset := w.size
+	w.size = aligned(offset + bytes)
+	return offset
+}
+
 // pack reserves room for an order of a weight [out, in, …] and returns its offset;
 // equal orders share it.
 func (w *weightStore) pack(p device.ParamID, exchanged bool, f format) int64 {
-	for _, q := range w.packed {
-		if q.param == p && q.exchanged == exchanged && q.format == f {
-			return q.offset
-		}
+	if offset, ok := w.packed[packing{p, exchanged, f}]; ok {
+		return offset
 	}
-	q := packing{p, exchanged, f, w.size}
-	w.packed = append(w.packed, q)
 	out, in, taps := matrix(w.params[p])
+	rows, channels := out, in
 	if exchanged {
-		out, in = in, out
+		rows, channels = in, out
 	}
-	w.size = aligned(w.size + int64(out*taps*8*octets(in))*f.size())
-	return q.offset
+	offset := w.reserve(int64(rows*taps*8*octets(channels)) * f.size())
+	w.packed[packing{p, exchanged, f}] = offset
+	w.packers[p] = append(w.packers[p], func(s *stream) {
+		launch(s, "pack", blocks(out*in*taps), 0, struct {
+			to, from                              driver.Address
+			format, out, in, taps, exchanged, run int32
+		}{s.table(offset), s.raw(p), int32(f), int32(out), int32(in), int32(taps), flag(exchanged), int32(run(channels))})
+	})
+	return offset
 }
 
 // table reserves room for constants and returns its offset; equal tables share it.
 func (w *weightStore) table(content []byte) int64 {
 	offset, ok := w.tables[string(content)]
 	if !ok {
-		offset = w.size
-		w.tables[string(content)], w.size = offset, aligned(offset+int64(len(content)))
+		offset = w.reserve(int64(len(content)))
+		w.tables[string(content)] = offset
 	}
 	return offset
 }
@@ -95,19 +106,8 @@ func (s *stream) raw(p device.ParamID) driver.Address {
 // packAll puts the kernels into a stream that bring a parameter into all of its
 // orders.
 func (e *executable) packAll(s *stream, p device.ParamID) {
-	for _, q := range e.store.packed {
-		if q.param != p {
-			continue
-		}
-		out, in, taps := matrix(e.store.params[p])
-		channels := in
-		if q.exchanged {
-			channels = out
-		}
-		launch(s, "pack", blocks(out*in*taps), 0, struct {
-			to, from                              driver.Address
-			format, out, in, taps, exchanged, run int32
-		}{e.weights + driver.Address(q.offset), e.weights + driver.Address(e.store.raw[p]), int32(q.format), int32(out), int32(in), int32(taps), flag(q.exchanged), int32(run(channels))})
+	for _, pack := range e.store.packers[p] {
+		pack(s)
 	}
 }
 

@@ -55,6 +55,8 @@ type Gradient struct {
 // gradientThread is what one goroutine needs, allocated once.
 type gradientThread struct {
 	stream   device.Stream
+	resident device.Resident // the stream, if it draws the noise and holds the sum
+	images   []int           // on a resident stream: the image that each lane was given last
 	examples []*diffusion.Example
 	losses   []float64 // of each lane, summed over the copies in their order
 	sum      []int32
@@ -76,6 +78,10 @@ func (g *Gradient) Prepare() error {
 			return err
 		}
 		t := &gradientThread{stream: stream, losses: make([]float64, g.Lanes), sum: make([]int32, g.Mechanism.Dim)}
+		if t.resident, _ = stream.(device.Resident); t.resident != nil {
+			t.resident.HoldSum()
+			t.images = make([]int, g.Lanes)
+		}
 		if g.Feed == nil {
 			g.prepareExamples(t)
 		}
@@ -141,7 +147,11 @@ func (g *Gradient) Accumulate(ctx context.Context, _ uint64, key [32]byte, ids [
 		threads.Lend(t.stream)
 		eg.Go(func() error {
 			defer threads.Done()
-			return safeguard.Contain(func() error { return g.consume(ctx, t, d, groups) })
+			err := safeguard.Contain(func() error { return g.consume(ctx, t, d, groups) })
+			if t.resident != nil { // also after an error, or the next share would count these examples
+				err = cmp.Or(err, t.resident.TakeSum(t.sum[:g.Mechanism.GradientDim()]))
+			}
+			return err
 		})
 	}
 	err := eg.Wait()
@@ -156,6 +166,7 @@ func (g *Gradient) Accumulate(ctx context.Context, _ uint64, key [32]byte, ids [
 		}
 		clear(t.sum) // nothing un-noised rests
 		clear(t.losses)
+		clear(t.images)
 		t.count = 0
 		t.stream.ZeroGradient()
 	}
@@ -221,25 +232,42 @@ func (g *Gradient) load(t *gradientThread, d *draws.Draws, lane int, id uint32, 
 		return g.Feed(t.stream, lane, d, id, k, g.Data.Image(i), label)
 	}
 	e := t.examples[lane]
+	if t.resident != nil {
+		if k == 0 || t.images[lane] != i {
+			if err := g.loadClean(t.stream, lane, e, i); err != nil {
+				return err
+			}
+			t.images[lane] = i
+		}
+		sample, target := g.Preparation.PrepareNoise(e, d, uint64(id), uint16(k), label)
+		return cmp.Or(t.resident.SetNoise(diffusion.SampleInput, lane, sample), t.resident.SetNoise(TargetInput, lane, target), loadConditions(t.stream, lane, e, g.Time))
+	}
 	if err := source.Prepare(g.Preparation, e, d, uint64(id), k, i, g.channel); err != nil {
 		return err
 	}
 	return LoadExample(t.stream, lane, e, g.Time)
 }
 
+// loadClean makes image i both the sample and the target of a lane, to which the device adds the noise.
+func (g *Gradient) loadClean(s device.Stream, lane int, e *diffusion.Example, i int) error {
+	values, err := Source{g.Data, g.Latents}.values(g.Preparation, e, i)
+	if err != nil {
+		return err
+	}
+	clean := e.Sample[:len(e.Target)]
+	g.Preparation.Codec.Unshuffle(clean, values)
+	return cmp.Or(s.SetInput(diffusion.SampleInput, lane, e.Sample), s.SetInput(TargetInput, lane, clean))
+}
+
 // LoadExample puts a prepared training example into a lane of a training list.
 func LoadExample(s device.Stream, lane int, e *diffusion.Example, time [][]float32) error {
-	if err := s.SetInput(diffusion.SampleInput, lane, e.Sample); err != nil {
+	return cmp.Or(s.SetInput(diffusion.SampleInput, lane, e.Sample), s.SetInput(TargetInput, lane, e.Target), loadConditions(s, lane, e, time))
+}
+
+// loadConditions sets a lane's timestep and class.
+func loadConditions(s device.Stream, lane int, e *diffusion.Example, time [][]float32) error {
+	if err := s.SetInput(diffusion.TimeInput, lane, time[e.Timestep]); err != nil || e.Class < 0 {
 		return err
-	}
-	if err := s.SetInput(diffusion.TimeInput, lane, time[e.Timestep]); err != nil {
-		return err
-	}
-	if err := s.SetInput(TargetInput, lane, e.Target); err != nil {
-		return err
-	}
-	if e.Class < 0 {
-		return nil
 	}
 	return s.SetIndex(diffusion.ClassIndex, lane, e.Class)
 }

@@ -15,8 +15,17 @@ type Source struct {
 
 // Prepare fills e from image i, as copy k of the example with an id.
 func (s Source) Prepare(p *diffusion.Preparation, e *diffusion.Example, d *draws.Draws, id uint64, k, i int, prototype []float32) error {
-	if s.Latents != nil {
-		return p.PrepareValues(e, d, id, k, s.Latents.Values[i], s.Data.Label(i), prototype)
+	values, err := s.values(p, e, i)
+	if err != nil {
+		return err
 	}
-	return p.Prepare(e, d, id, k, s.Data.Image(i), s.Data.Label(i), prototype)
+	return p.PrepareValues(e, d, id, k, values, s.Data.Label(i), prototype)
+}
+
+// values are those of image i, perhaps in e's memory.
+func (s Source) values(p *diffusion.Preparation, e *diffusion.Example, i int) ([]float32, error) {
+	if s.Latents != nil {
+		return s.Latents.Values[i], nil
+	}
+	return p.Values(e, s.Data.Image(i))
 }

@@ -1,5 +1,6 @@
 // What becomes of gradients: sums in a fixed order, norms, integers.
 #pragma once
+#include "noise.cuh"
 #include "sum.cuh"
 
 // SumParts adds to coordinates of the summed gradient the parts that an op left,
@@ -21,76 +22,135 @@ KERNEL(sum_parts, 256, SumParts) {
 }
 
 // Lanes describes the gradients of the examples of a micro-batch, one after
-// another, and what Quantize and Integers need of each.
+// another, and what Quantize and Integers need of each. The number of parts of a gradient depends on
+// its size alone, and so does the order of every sum.
 struct Lanes {
     const float *gradient; // [lanes][size]
-    double *norm;          // [lanes], of squared_norms
+    double *norm;          // [lanes], of total_norms
     const double *scale;   // [lanes]
-    int *keep;             // [lanes], of quantize
-    int *sum;              // [size], of integers, in flat order
-    const int *order;
+    int *keep;             // [lanes], of decide
+    int *sum;              // [size], of integers, in the gradients' order
+    void *partial;         // [lanes][parts] numbers of 64 bits
     u64 limit;
-    int size, lanes;
+    int size, lanes, parts;
 };
 
-// squared_norms has a block for each example.
-KERNEL(squared_norms, 256, Lanes) {
-    const float *g = a.gradient + (i64)blockIdx.x * a.size;
-    double sum = 0;
-    for (int i = threadIdx.x; i < a.size; i += 256) sum += (double)g[i] * (double)g[i];
-    sum = total(sum, [](double x, double y) { return x + y; });
-    if (threadIdx.x == 0) a.norm[blockIdx.x] = sum;
+const int part_size = 1 << 14; // that of ../lanes.go
+
+// over_part adds up f of the numbers of the block's part. The grid is [parts, lanes].
+template <class T, class F, class Add>
+__device__ inline void over_part(const Lanes &a, F f, Add add) {
+    const float *g = a.gradient + (i64)blockIdx.y * a.size;
+    const int end = min(a.size, (int)(blockIdx.x + 1) * part_size);
+    T sum = 0;
+    for (int i = blockIdx.x * part_size + threadIdx.x; i < end; i += 8 * 256) {
+        float v[8]; // all are under way at once
+#pragma unroll
+        for (int j = 0; j < 8; j++) v[j] = i + 256 * j < end ? g[i + 256 * j] : 0;
+#pragma unroll
+        for (int j = 0; j < 8; j++) sum = add(sum, f(v[j]));
+    }
+    sum = total(sum, add);
+    if (threadIdx.x == 0) ((T *)a.partial)[blockIdx.y * a.parts + blockIdx.x] = sum;
+}
+
+// over_parts adds up what over_part left of a lane.
+template <class T, class Add>
+__device__ inline T over_parts(const Lanes &a, int lane, Add add) {
+    T sum = 0;
+    for (int part = 0; part < a.parts; part++) sum = add(sum, ((const T *)a.partial)[lane * a.parts + part]);
+    return sum;
+}
+
+struct Plus {
+    __device__ inline double operator()(double x, double y) const { return x + y; }
+};
+
+KERNEL(squared_norms, 256, Lanes) { over_part<double>(a, [](float g) { return (double)g * (double)g; }, Plus()); }
+
+KERNEL(total_norms, 256, Lanes) {
+    if (const int lane = blockIdx.x * 256 + threadIdx.x; lane < a.lanes) a.norm[lane] = over_parts<double>(a, lane, Plus());
 }
 
 // on_grid is round(g·scale); refused, for NaN and what 32 bits do not hold.
-const i64 refused = -(1ll << 31);
-__device__ inline i64 on_grid(float g, double scale) {
+const int refused = -2147483647 - 1;
+__device__ inline int on_grid(float g, double scale) {
     double v = rint((double)g * scale);
-    return v > -2147483648.0 && v <= 2147483647.0 ? (i64)v : refused;
+    return v > -2147483648.0 && v <= 2147483647.0 ? (int)v : refused;
 }
 
-// quantize decides for each example whether its integers count: all of them are
+const u64 too_large = ~0ull;
+struct Saturating {
+    __device__ inline u64 operator()(u64 x, u64 y) const { return y > too_large - x ? too_large : x + y; }
+};
+
+// squared_integers and decide say for each example whether its integers count: all of them are
 // there, and their squared norm, which is exact, is within the limit.
-KERNEL(quantize, 256, Lanes) {
-    const float *g = a.gradient + (i64)blockIdx.x * a.size;
-    const double scale = a.scale[blockIdx.x];
-    const u64 most = ~0ull;
-    u64 sum = 0;
-    for (int i = threadIdx.x; i < a.size; i += 256) {
-        i64 v = on_grid(g[i], scale);
-        u64 square = v == refused ? most : (u64)(v * v);
-        sum = square > most - sum ? most : sum + square;
-    }
-    sum = total(sum, [](u64 x, u64 y) { return y > ~0ull - x ? ~0ull : x + y; });
-    if (threadIdx.x == 0) a.keep[blockIdx.x] = scale != 0 && sum != most && sum <= a.limit;
+KERNEL(squared_integers, 256, Lanes) {
+    const double scale = a.scale[blockIdx.y];
+    over_part<u64>(a, [&](float g) {
+        const int v = on_grid(g, scale);
+        return v == refused ? too_large : (u64)((i64)v * v);
+    }, Saturating());
 }
 
-// integers sums the examples that count, modulo 2³².
+KERNEL(decide, 256, Lanes) {
+    const int lane = blockIdx.x * 256 + threadIdx.x;
+    if (lane >= a.lanes) return;
+    const u64 sum = over_parts<u64>(a, lane, Saturating());
+    a.keep[lane] = a.scale[lane] != 0 && sum != too_large && sum <= a.limit;
+}
+
+// integers adds the examples that count to the sum, modulo 2³².
 KERNEL(integers, 256, Lanes) {
     for (int i = blockIdx.x * 256 + threadIdx.x; i < a.size; i += gridDim.x * 256) {
-        u32 sum = 0;
-        for (int lane = 0; lane < a.lanes; lane++)
-            if (a.keep[lane]) sum += (u32)on_grid(a.gradient[(i64)lane * a.size + i], a.scale[lane]);
-        a.sum[a.order[i]] = (int)sum;
+        u32 sum = a.sum[i];
+        for (int first = 0; first < a.lanes; first += 8) {
+            float v[8]; // all are under way at once
+#pragma unroll
+            for (int j = 0; j < 8; j++) v[j] = first + j < a.lanes ? a.gradient[(i64)(first + j) * a.size + i] : 0;
+#pragma unroll
+            for (int j = 0; j < 8; j++)
+                if (first + j < a.lanes && a.keep[first + j]) sum += (u32)on_grid(v[j], a.scale[first + j]);
+        }
+        a.sum[i] = (int)sum;
     }
 }
 
 // Transfer moves values between rows of channels and the order [lane][channel][pixel]
-// in which the host gives and takes them.
+// in which the host gives and takes them. A thread moves an octet of channels.
 struct Transfer {
     Tensor value;
     float *flat;
+    const Noise *noise; // of each lane, for load
     int lanes, channels, pixels;
 };
 
+template <class F>
+__device__ inline void each_octet(const Transfer &a, F move) {
+    const int octets = (a.channels + 7) / 8;
+    for (int i = blockIdx.x * 256 + threadIdx.x; i < a.lanes * octets * a.pixels; i += gridDim.x * 256) {
+        const int pixel = i % a.pixels, octet = i / a.pixels % octets, lane = i / a.pixels / octets;
+        move(lane, (i64)lane * a.pixels + pixel, octet, a.flat + (i64)lane * a.channels * a.pixels, 8 * octet * a.pixels + pixel);
+    }
+}
+
 KERNEL(load, 256, Transfer) {
-    i64 n = (i64)a.lanes * a.channels * a.pixels;
-    for (i64 i = (i64)blockIdx.x * 256 + threadIdx.x; i < n; i += (i64)gridDim.x * 256)
-        set(a.value, i / (a.channels * a.pixels) * a.pixels + i % a.pixels, i / a.pixels % a.channels, a.flat[i]);
+    each_octet(a, [&](int lane, i64 row, int octet, const float *flat, int at) {
+        const Noise noise = a.noise[lane];
+        float v[8];
+#pragma unroll
+        for (int j = 0; j < 8; j++, at += a.pixels) v[j] = 8 * octet + j < a.channels ? noised(noise, at, flat[at]) : 0;
+        set8(a.value, row, octet, v);
+    });
 }
 
 KERNEL(unload, 256, Transfer) {
-    i64 n = (i64)a.lanes * a.channels * a.pixels;
-    for (i64 i = (i64)blockIdx.x * 256 + threadIdx.x; i < n; i += (i64)gridDim.x * 256)
-        a.flat[i] = get(a.value, i / (a.channels * a.pixels) * a.pixels + i % a.pixels, i / a.pixels % a.channels);
+    each_octet(a, [&](int, i64 row, int octet, float *flat, int at) {
+        float v[8];
+        get8(a.value, row, octet, v);
+#pragma unroll
+        for (int j = 0; j < 8; j++, at += a.pixels)
+            if (8 * octet + j < a.channels) flat[at] = v[j];
+    });
 }

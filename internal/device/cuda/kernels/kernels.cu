@@ -1,7 +1,10 @@
 // All kernels, in one unit of compilation.
+#include "adapter.cuh"
 #include "attention.cuh"
+#include "convolution.cuh"
 #include "gradient.cuh"
 #include "loss.cuh"
+#include "noise.cuh"
 #include "norm.cuh"
 #include "optimizer.cuh"
 #include "peak.cuh"

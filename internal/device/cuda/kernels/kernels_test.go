@@ -77,8 +77,9 @@ func TestImages(t *testing.T) {
 
 // TestPTXLeavesNothingToTheDriver: drivers may fuse products and sums of PTX that does not
 // say how each is rounded, and two of them would then give other bits on GPUs of one kind.
+// The add of red.global is no instruction of its own, and always rounds to nearest.
 func TestPTXLeavesNothingToTheDriver(t *testing.T) {
-	if found := regexp.MustCompile(`\b(add|sub|mul)(\.ftz)?\.f(32|64)\b.*`).Find(image(t, 10, 0)); found != nil {
+	if found := regexp.MustCompile(`[^.\w](add|sub|mul)(\.ftz)?\.f(32|64)\b.*`).Find(image(t, 10, 0)); found != nil {
 		t.Errorf("the rounding of %q is the driver's choice; tools/cudakernels.py compiles with --fmad=false", found)
 	}
 }

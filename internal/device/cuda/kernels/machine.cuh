@@ -22,6 +22,9 @@ typedef long long i64;
 // many threads, which takes one struct.
 #define KERNEL(name, threads, Args) \
     extern "C" __global__ void __launch_bounds__(threads) name(const __grid_constant__ Args a)
+// RESIDENT_KERNEL also leaves registers for so many blocks on a multiprocessor.
+#define RESIDENT_KERNEL(name, threads, blocks, Args) \
+    extern "C" __global__ void __launch_bounds__(threads, blocks) name(const __grid_constant__ Args a)
 
 // shared_memory is the block's dynamic shared memory, in pieces of 16 bytes, from a
 // multiple of 1024 on.
@@ -91,43 +94,63 @@ __device__ inline u64 group_matrix(const void *shared) {
 }
 __device__ inline u64 group_step(u64 matrix, int step) { return matrix + 2 * step; }
 
-// Between group_begin and group_wait the sums belong to the units.
-__device__ inline void group_hold(float c[64]) {
+// Between group_begin and group_wait the sums belong to the units, and so do the registers of an
+// operand. group_wait<n> waits until no more than the n newest commits are under way; the commit
+// that adds to c must not be among those.
+template <int size>
+__device__ inline void group_hold(float (&c)[size]) {
 #pragma unroll
-    for (int i = 0; i < 64; i++) asm volatile("" : "+f"(c[i])::"memory");
+    for (int i = 0; i < size; i++) asm volatile("" : "+f"(c[i])::"memory");
 }
-__device__ inline void group_begin(float c[64]) {
+template <int size>
+__device__ inline void group_begin(float (&c)[size]) {
     group_hold(c);
     asm volatile("wgmma.fence.sync.aligned;" ::: "memory");
 }
 __device__ inline void group_commit() { asm volatile("wgmma.commit_group.sync.aligned;" ::: "memory"); }
-__device__ inline void group_wait(float c[64]) {
-    asm volatile("wgmma.wait_group.sync.aligned 0;" ::: "memory");
+template <int n = 0, int size>
+__device__ inline void group_wait(float (&c)[size]) {
+    asm volatile("wgmma.wait_group.sync.aligned %0;" ::"n"(n) : "memory");
     group_hold(c);
 }
 // group_seen makes what this thread has copied to shared memory visible to the units.
 __device__ inline void group_seen() { asm volatile("fence.proxy.async.shared::cta;" ::: "memory"); }
 
+// The operands of so many sums, and their names in an instruction.
+#define SUMS4(i) "+f"(c[i]), "+f"(c[i + 1]), "+f"(c[i + 2]), "+f"(c[i + 3])
+#define SUMS16(i) SUMS4(i), SUMS4(i + 4), SUMS4(i + 8), SUMS4(i + 12)
+#define SUMS32(i) SUMS16(i), SUMS16(i + 16)
+#define NAMES16 "%0, %1, %2, %3, %4, %5, %6, %7, %8, %9, %10, %11, %12, %13, %14, %15"
+#define NAMES32 NAMES16 ", %16, %17, %18, %19, %20, %21, %22, %23, %24, %25, %26, %27, %28, %29, %30, %31"
+#define NAMES64 NAMES32 ", %32, %33, %34, %35, %36, %37, %38, %39, %40, %41, %42, %43, %44, %45, %46, %47" \
+                        ", %48, %49, %50, %51, %52, %53, %54, %55, %56, %57, %58, %59, %60, %61, %62, %63"
+#define WGMMA(n, operands) "{ .reg .pred p; setp.eq.b32 p, 0, 0;\nwgmma.mma_async.sync.aligned.m64n" #n "k16.f32.bf16.bf16 " operands "; }"
+
 // group_multiply begins c[64][128] += a[64][16]·b[128][16]ᵀ. Warp w has the rows from
 // 16·w on, each lane as in multiply_bf16.
 __device__ inline void group_multiply(float c[64], u64 a, u64 b) {
-    asm volatile(
-        "{ .reg .pred p; setp.eq.b32 p, 0, 0;\n"
-        "wgmma.mma_async.sync.aligned.m64n128k16.f32.bf16.bf16 {%0, %1, %2, %3, %4, %5, %6, %7, %8, %9, %10, %11, %12, %13, %14, %15, "
-        "%16, %17, %18, %19, %20, %21, %22, %23, %24, %25, %26, %27, %28, %29, %30, %31, "
-        "%32, %33, %34, %35, %36, %37, %38, %39, %40, %41, %42, %43, %44, %45, %46, %47, "
-        "%48, %49, %50, %51, %52, %53, %54, %55, %56, %57, %58, %59, %60, %61, %62, %63}, %64, %65, p, 1, 1, 0, 0; }"
-        : "+f"(c[0]), "+f"(c[1]), "+f"(c[2]), "+f"(c[3]), "+f"(c[4]), "+f"(c[5]), "+f"(c[6]), "+f"(c[7]),
-          "+f"(c[8]), "+f"(c[9]), "+f"(c[10]), "+f"(c[11]), "+f"(c[12]), "+f"(c[13]), "+f"(c[14]), "+f"(c[15]),
-          "+f"(c[16]), "+f"(c[17]), "+f"(c[18]), "+f"(c[19]), "+f"(c[20]), "+f"(c[21]), "+f"(c[22]), "+f"(c[23]),
-          "+f"(c[24]), "+f"(c[25]), "+f"(c[26]), "+f"(c[27]), "+f"(c[28]), "+f"(c[29]), "+f"(c[30]), "+f"(c[31]),
-          "+f"(c[32]), "+f"(c[33]), "+f"(c[34]), "+f"(c[35]), "+f"(c[36]), "+f"(c[37]), "+f"(c[38]), "+f"(c[39]),
-          "+f"(c[40]), "+f"(c[41]), "+f"(c[42]), "+f"(c[43]), "+f"(c[44]), "+f"(c[45]), "+f"(c[46]), "+f"(c[47]),
-          "+f"(c[48]), "+f"(c[49]), "+f"(c[50]), "+f"(c[51]), "+f"(c[52]), "+f"(c[53]), "+f"(c[54]), "+f"(c[55]),
-          "+f"(c[56]), "+f"(c[57]), "+f"(c[58]), "+f"(c[59]), "+f"(c[60]), "+f"(c[61]), "+f"(c[62]), "+f"(c[63])
-        : "l"(a), "l"(b));
+    asm volatile(WGMMA(128, "{" NAMES64 "}, %64, %65, p, 1, 1, 0, 0") : SUMS32(0), SUMS32(32) : "l"(a), "l"(b));
 }
+
+// These do the same for n columns, with a in registers as multiply_bf16 takes it.
+#define GROUP_MULTIPLY(n, names, others, ...)                                                                              \
+    __device__ inline void group_multiply(float (&c)[n / 2], const u32 (&a)[4], u64 b) {                                   \
+        asm volatile(WGMMA(n, "{" names "}, " others ", p, 1, 1, 0") : __VA_ARGS__ : "r"(a[0]), "r"(a[1]), "r"(a[2]), "r"(a[3]), "l"(b)); \
+    }
+GROUP_MULTIPLY(32, NAMES16, "{%16, %17, %18, %19}, %20", SUMS16(0))
+GROUP_MULTIPLY(40, NAMES16 ", %16, %17, %18, %19", "{%20, %21, %22, %23}, %24", SUMS16(0), SUMS4(16))
+GROUP_MULTIPLY(64, NAMES32, "{%32, %33, %34, %35}, %36", SUMS32(0))
+GROUP_MULTIPLY(72, NAMES32 ", %32, %33, %34, %35", "{%36, %37, %38, %39}, %40", SUMS32(0), SUMS4(32))
+GROUP_MULTIPLY(128, NAMES64, "{%64, %65, %66, %67}, %68", SUMS32(0), SUMS32(32))
+GROUP_MULTIPLY(136, NAMES64 ", %64, %65, %66, %67", "{%68, %69, %70, %71}, %72", SUMS32(0), SUMS32(32), SUMS4(64))
 #endif
+
+// prefetch begins to bring a line of global memory into the second cache.
+__device__ inline void prefetch(const void *at) { asm volatile("prefetch.global.L2 [%0];" ::"l"(at)); }
+
+// add_to adds to a number in global memory without waiting for it. No two threads of a launch may add to
+// the same number, or the order of their additions would depend on time. Subnormal numbers count as 0.
+__device__ inline void add_to(float *at, float x) { asm volatile("red.global.add.f32 [%0], %1;" ::"l"(at), "f"(x) : "memory"); }
 
 // round_bf16 rounds two numbers to nearest even; the first is in the low half.
 __device__ inline u32 round_bf16(float low, float high) {

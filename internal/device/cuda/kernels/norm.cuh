@@ -90,7 +90,7 @@ __device__ inline void norm(const Norm &a) {
     for (int p = 0; p < s.count; p++) {
         get8(x, p, 0, v);
 #pragma unroll
-        for (int i = 0; i < 8; i++) scale[i] += (v[i] - mean[i]) * (v[i] - mean[i]);
+        for (int i = 0; i < 8; i++) scale[i] = fmaf(v[i] - mean[i], v[i] - mean[i], scale[i]);
     }
     over_groups(a, s, scale, one, [&](int group, float variance) {
         float rstd = 1 / sqrtf(variance + a.eps);
@@ -104,7 +104,7 @@ __device__ inline void norm(const Norm &a) {
     for (int p = 0; p < s.count; p++) {
         get8(x, p, 0, v);
 #pragma unroll
-        for (int i = 0; i < 8; i++) v[i] = (v[i] - mean[i]) * scale[i] + beta[i];
+        for (int i = 0; i < 8; i++) v[i] = fmaf(v[i] - mean[i], scale[i], beta[i]);
         if (a.silu)
 #pragma unroll
             for (int i = 0; i < 8; i++) v[i] *= sigmoid(v[i]);
@@ -125,7 +125,7 @@ struct Before {
         for (int i = 0; i < 8; i++) d[i] -= mean[i];
         if (silu)
 #pragma unroll
-            for (int i = 0; i < 8; i++) dz[i] *= silu_slope(d[i] * scale[i] + beta[i]);
+            for (int i = 0; i < 8; i++) dz[i] *= silu_slope(fmaf(d[i], scale[i], beta[i]));
     }
 };
 
@@ -149,6 +149,8 @@ __device__ inline void norm_backward(const Norm &a) {
     b.dy = pieces<type, kept>(a, s, a.y, room);
     Tensor dx = pieces<type, false>(a, s, a.dx, room);
     copies_end();
+    if (a.accumulate) // the last loop reads them one after the other
+        for (int p = 0; p < s.count; p++) prefetch((const char *)dx.data + (i64)p * dx.stride * (type == F32 ? 4 : 2));
     float d[8], dz[8], sum[8] = {0, 0, 0, 0, 0, 0, 0, 0}, dot[8] = {0, 0, 0, 0, 0, 0, 0, 0};
     by_group(a, channel, a.channels, b.mean, [&](int group) { return get(a.stats, example, 2 * group); });
     by_group(a, channel, a.channels, b.scale, rstd);
@@ -161,7 +163,7 @@ __device__ inline void norm_backward(const Norm &a) {
     for (int p = 0; p < s.count; p++) {
         b.get(p, d, dz);
 #pragma unroll
-        for (int i = 0; i < 8; i++) sum[i] += dz[i], dot[i] += dz[i] * d[i];
+        for (int i = 0; i < 8; i++) sum[i] += dz[i], dot[i] = fmaf(dz[i], d[i], dot[i]);
         if (kept && a.silu) set8(b.dy, p, 0, dz); // it need not be found again
     }
     if (kept) b.silu = 0;
@@ -172,7 +174,7 @@ __device__ inline void norm_backward(const Norm &a) {
     for (int p = 0; p < s.count; p++) {
         b.get(p, d, dz);
 #pragma unroll
-        for (int i = 0; i < 8; i++) dz[i] = b.scale[i] * dz[i] - sum[i] - d[i] * dot[i];
+        for (int i = 0; i < 8; i++) dz[i] = fmaf(-d[i], dot[i], fmaf(b.scale[i], dz[i], -sum[i]));
         if (a.accumulate) {
             get8(dx, p, 0, d);
 #pragma unroll

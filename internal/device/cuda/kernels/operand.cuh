@@ -29,9 +29,7 @@ struct Operand {
 // steps of a slab unrolled as registers allow.
 struct Bf16 {
     static const int type = BF16, piece = 8, unrolled = 4;
-    static __device__ inline void put(void *shared, const float *v) {
-        *(uint4 *)shared = make_uint4(round_bf16(v[0], v[1]), round_bf16(v[2], v[3]), round_bf16(v[4], v[5]), round_bf16(v[6], v[7]));
-    }
+    static __device__ inline void put(void *shared, const float *v) { *(uint4 *)shared = narrow(v); }
     struct A { u32 r[4]; };
     struct B { u32 r[2]; };
     static __device__ inline A a(const u32 r[4]) { return {{r[0], r[1], r[2], r[3]}}; }

@@ -61,5 +61,8 @@ struct Parts {
 __device__ inline void give(const Parts &p, int part, int i, float v) {
     if (!p.data) return;
     float *at = p.data + part * p.stride + i;
-    *at = p.accumulate ? *at + v : v;
+    if (p.accumulate)
+        add_to(at, v);
+    else
+        *at = v;
 }

@@ -24,6 +24,17 @@ struct Tensor {
 
 __device__ inline float float_of(u32 bits) { return __uint_as_float(bits); }
 
+// low and high are the two bfloat16 of a register.
+__device__ inline float low(u32 pair) { return float_of(pair << 16); }
+__device__ inline float high(u32 pair) { return float_of(pair & 0xffff0000u); }
+
+__device__ inline void widen(uint4 x, float v[8]) {
+    v[0] = low(x.x), v[1] = high(x.x), v[2] = low(x.y), v[3] = high(x.y), v[4] = low(x.z), v[5] = high(x.z), v[6] = low(x.w), v[7] = high(x.w);
+}
+__device__ inline uint4 narrow(const float v[8]) {
+    return make_uint4(round_bf16(v[0], v[1]), round_bf16(v[2], v[3]), round_bf16(v[4], v[5]), round_bf16(v[6], v[7]));
+}
+
 __device__ inline float get(const Tensor &t, i64 row, int channel) {
     i64 i = row * t.stride + channel;
     return t.type == F32 ? ((const float *)t.data)[i] : float_of((u32)((const u16 *)t.data)[i] << 16);
@@ -45,10 +56,7 @@ __device__ inline void get8(const Tensor &t, i64 row, int octet, float v[8]) {
         float4 x = p[0], y = p[1];
         v[0] = x.x, v[1] = x.y, v[2] = x.z, v[3] = x.w, v[4] = y.x, v[5] = y.y, v[6] = y.z, v[7] = y.w;
     } else {
-        uint4 x = *(const uint4 *)((const u16 *)t.data + i);
-        const u32 w[4] = {x.x, x.y, x.z, x.w};
-#pragma unroll
-        for (int j = 0; j < 4; j++) v[2 * j] = float_of(w[j] << 16), v[2 * j + 1] = float_of(w[j] & 0xffff0000u);
+        widen(*(const uint4 *)((const u16 *)t.data + i), v);
     }
 }
 
@@ -59,7 +67,7 @@ __device__ inline void set8(const Tensor &t, i64 row, int octet, const float v[8
         p[0] = make_float4(v[0], v[1], v[2], v[3]);
         p[1] = make_float4(v[4], v[5], v[6], v[7]);
     } else {
-        *(uint4 *)((u16 *)t.data + i) = make_uint4(round_bf16(v[0], v[1]), round_bf16(v[2], v[3]), round_bf16(v[4], v[5]), round_bf16(v[6], v[7]));
+        *(uint4 *)((u16 *)t.data + i) = narrow(v);
     }
 }
 
@@ -69,5 +77,5 @@ __device__ inline float sigmoid(float x) { return inverse(1 + power_of_two(-1.44
 // silu_slope is the derivative of x·sigmoid(x).
 __device__ inline float silu_slope(float x) {
     float s = sigmoid(x);
-    return s + s * (x - x * s);
+    return fmaf(s, fmaf(-x, s, x), s);
 }

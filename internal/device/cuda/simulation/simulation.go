@@ -160,7 +160,7 @@ func (c *card) synchronize(s driver.Stream) error {
 // Every pass of a graph begins by loading its inputs, with a kernel whose arguments have the pass's lanes.
 const (
 	loadKernel  = 1
-	lanesOffset = 24 // bytes, in kernels' Transfer
+	lanesOffset = 32 // bytes, in kernels' Transfer
 )
 
 func (c *card) launch(s driver.Stream, l driver.Launch) error {

@@ -184,10 +184,11 @@ API cuModuleGetFunction(const emulation::Kernel **function, void *, const char *
     return NOT_FOUND;
 }
 API cuFuncLoad(emulation::Kernel *k) { return interrupted() ? CAPTURE_UNSUPPORTED : (k->loaded = true, OK); }
-// It allows what a block may have on every GPU that the kernels are for: the least is that
-// of capability 8.6 or, without matrix units, of 7.5.
+// It allows what a block may have on every GPU that a kernel is for: the least is that of capability
+// 8.6 or, without matrix units, of 7.5. The convolutions by groups of warps are for 9.0 alone.
 API cuFuncSetAttribute(emulation::Kernel *k, int attribute, int value) {
-    if (attribute != 8 || value > (capability() < 80 ? 64 : 99) << 10) return INVALID_VALUE;
+    const int most = capability() < 80 ? 64 : strncmp(k->name, "convolution_", 12) ? 99 : 227;
+    if (attribute != 8 || value > most << 10) return INVALID_VALUE;
     return k->shared = std::max(k->shared, value), OK; // all GPUs share the kernel
 }
 API cuFuncGetParamInfo(const emulation::Kernel *k, size_t index, size_t *offset, size_t *size) { return *offset = 0, *size = k->args, index ? INVALID_VALUE : OK; }

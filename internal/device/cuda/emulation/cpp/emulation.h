@@ -47,9 +47,10 @@ void block_barrier(void **), fragments(void **), transposed(void **), product_bf
 
 struct Load { u32 *r; const void *row; };
 struct Product { float *c; const u32 *a; u32 b[2]; };
-struct GroupProduct { float *c; u64 a, b; };
+struct GroupProduct { float *c; u64 a, b; const u32 *registers; int columns; }; // a lies in the registers, if there are any
 
 void copy_wait(int newest);
+void begin_product(GroupProduct), product_wait(int newest);
 
 } // namespace emulation
 
@@ -57,6 +58,7 @@ void copy_wait(int newest);
     static void name(const Args &a); \
     static emulation::Kernel name##_kernel(#name, threads, sizeof(Args), [](const void *a) { name(*(const Args *)a); }); \
     static void name(const Args &a)
+#define RESIDENT_KERNEL(name, threads, blocks, Args) KERNEL(name, threads, Args)
 
 void copy16(void *shared, const void *global, int bytes);
 inline void copy16_cached(void *shared, const void *global, int bytes) { copy16(shared, global, bytes); }
@@ -89,9 +91,12 @@ inline void multiply_tf32(float c[4], const u32 a[4], u32 b0, u32 b1) {
 inline u64 group_matrix(const void *shared) { return (u64)shared; }
 inline u64 group_step(u64 matrix, int step) { return matrix + 32 * step; }
 inline void group_begin(float *) {}
-void group_multiply(float c[64], u64 a, u64 b);
+inline void group_multiply(float c[64], u64 a, u64 b) { emulation::begin_product({c, a, b, nullptr, 128}); }
+template <int size>
+inline void group_multiply(float (&c)[size], const u32 (&a)[4], u64 b) { emulation::begin_product({c, 0, b, a, 2 * size}); }
 void group_commit();
-void group_wait(float *);
+template <int n = 0>
+inline void group_wait(float *) { emulation::product_wait(n); }
 void group_seen();
 
 template <class T>
@@ -127,7 +132,12 @@ inline u32 round_tf32(float f) {
     return f != f ? 0x7fffffff : (x + 0x1000) & 0xffffe000; // ties away from zero
 }
 
+inline void prefetch(const void *) {}
+inline float flushed(float x) { return fabsf(x) < 0x1p-126f ? copysignf(0, x) : x; }
+inline void add_to(float *at, float x) { *at = flushed(flushed(*at) + flushed(x)); }
+
 inline float power_of_two(float x) { return exp2f(x); }
+inline float cospif(float x) { return cos(M_PI * x); }
 inline float inverse(float x) { return 1 / x; }
 inline u32 __umulhi(u32 x, u32 y) { return (u32)((u64)x * y >> 32); }
 

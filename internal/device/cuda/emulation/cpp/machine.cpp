@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <thread>
+#include <utility>
 #include <vector>
 
 __thread uint3 threadIdx, blockIdx, blockDim, gridDim;
@@ -98,8 +99,8 @@ struct Warp {
     std::deque<Copy> copies[32];
     int groups[32];
     bool unseen[32]; // copies that have come and that group_seen has not shown to the groups' units
-    std::vector<GroupProduct> products[32];
-    size_t committed[32];
+    std::vector<GroupProduct> products[32];          // since the last commit
+    std::deque<std::vector<GroupProduct>> commits[32]; // under way
 };
 
 // A multiprocessor's memory is used again by launch after launch. The stacks'
@@ -199,7 +200,8 @@ void run(Multiprocessor &p, const Kernel &k, uint3 grid, int threads, int shared
         w.stacks[t % 32] = top;
         w.copies[t % 32].clear();
         w.products[t % 32].clear();
-        w.groups[t % 32] = w.unseen[t % 32] = w.committed[t % 32] = 0;
+        w.commits[t % 32].clear();
+        w.groups[t % 32] = w.unseen[t % 32] = 0;
     }
     for (int done = 0; !done;) {
         int waiting = 0;
@@ -304,12 +306,17 @@ static void product(void **lanes, const float (&a)[16][K], const float (&b)[K][8
     }
 }
 
+// left_fragment sets the numbers of a that lane l holds.
+static void left_fragment(float (&a)[16][16], int l, const u32 r[4]) {
+    for (int i = 0; i < 4; i++)
+        for (int j = 0; j < 2; j++) a[l / 4 + 8 * (i % 2)][8 * (i / 2) + 2 * (l % 4) + j] = __uint_as_float(j ? r[i] & 0xffff0000 : r[i] << 16);
+}
+
 void product_bf16(void **lanes) {
     alignas(16) float a[16][16], b[16][8];
     for (int l = 0; l < 32; l++) {
         const Product *p = (Product *)lanes[l];
-        for (int i = 0; i < 4; i++)
-            for (int j = 0; j < 2; j++) a[l / 4 + 8 * (i % 2)][8 * (i / 2) + 2 * (l % 4) + j] = __uint_as_float(j ? p->a[i] & 0xffff0000 : p->a[i] << 16);
+        left_fragment(a, l, p->a);
         for (int i = 0; i < 2; i++)
             for (int j = 0; j < 2; j++) b[8 * i + 2 * (l % 4) + j][l / 4] = __uint_as_float(j ? p->b[i] & 0xffff0000 : p->b[i] << 16);
     }
@@ -329,11 +336,11 @@ void product_tf32(void **lanes) {
 // row reads 16 numbers of a row of 128 bytes.
 static void row(float to[16], u64 matrix, int row) {
     if (matrix % 1024 > 96) fail("a group's matrix at %p does not begin at a multiple of 1024", (void *)matrix);
-    for (int k = 0; k < 16; k++) {
-        u64 at = matrix + 128 * row + 2 * k;
+    for (int half = 0; half < 2; half++) {
+        u64 at = matrix + 128 * row + 16 * half;
         at ^= (at >> 7 & 7) << 4;
         if (!in_shared((void *)at)) fail("a group's matrix at %p is not in shared memory", (void *)matrix);
-        to[k] = __uint_as_float((u32) * (const u16 *)at << 16);
+        for (int k = 0; k < 8; k++) to[8 * half + k] = __uint_as_float((u32)((const u16 *)at)[k] << 16);
     }
 }
 
@@ -342,17 +349,28 @@ void product_group(void **lanes) {
     const GroupProduct *p = (GroupProduct *)lanes[0];
     for (u32 t = 0; t < blockDim.x; t++)
         if (warp[(int)(t / 32) - (int)(first / 32)].unseen[t % 32]) fail("a group multiplies what thread %u has copied and not shown to its units", t);
-    float a[16][16], b[128][16];
-    for (int m = 0; m < 16; m++) row(a[m], p->a, first / 32 % 4 * 16 + m);
-    for (int n = 0; n < 128; n++) row(b[n], p->b, n);
-    for (int l = 0; l < 32; l++)
-        for (int i = 0; i < 64; i++) {
-            const float *x = a[l / 4 + i / 2 % 2 * 8], *y = b[i / 4 * 8 + l % 4 * 2 + i % 2];
-            float sum = 0;
-            for (int k = 0; k < 16; k++) sum += x[k] * y[k];
-            float &c = ((GroupProduct *)lanes[l])->c[i];
-            c = truncated(c, sum);
+    alignas(16) float a[16][16], b[16][8], column[16];
+    if (p->registers)
+        for (int l = 0; l < 32; l++) left_fragment(a, l, ((GroupProduct *)lanes[l])->registers);
+    else
+        for (int m = 0; m < 16; m++) row(a[m], p->a, first / 32 % 4 * 16 + m);
+    for (int from = 0; from < p->columns; from += 8) {
+        for (int n = 0; n < 8; n++) {
+            row(column, p->b, from + n);
+            for (int k = 0; k < 16; k++) b[k][n] = column[k];
         }
+        Product parts[32];
+        void *each[32];
+        for (int l = 0; l < 32; l++) parts[l].c = ((GroupProduct *)lanes[l])->c + from / 2, each[l] = parts + l;
+        product<16>(each, a, b);
+    }
+}
+
+void begin_product(GroupProduct p) { warp->products[lane].push_back(p); }
+
+void product_wait(int newest) {
+    for (auto &commits = warp->commits[lane]; (int)commits.size() > newest; commits.pop_front())
+        for (GroupProduct &p : commits.front()) meet(product_group, &p);
 }
 
 } // namespace emulation
@@ -370,12 +388,7 @@ void copy16(void *shared, const void *global, int bytes) {
 void copies_end() { emulation::warp->groups[emulation::lane]++; }
 
 void group_seen() { emulation::warp->unseen[emulation::lane] = false; }
-void group_multiply(float c[64], u64 a, u64 b) { emulation::warp->products[emulation::lane].push_back({c, a, b}); }
-void group_commit() { emulation::warp->committed[emulation::lane] = emulation::warp->products[emulation::lane].size(); }
-void group_wait(float *) {
+void group_commit() {
     using namespace emulation;
-    std::vector<GroupProduct> &products = warp->products[lane];
-    for (size_t i = 0; i < warp->committed[lane]; i++) meet(product_group, &products[i]);
-    products.erase(products.begin(), products.begin() + warp->committed[lane]);
-    warp->committed[lane] = 0;
+    warp->commits[lane].push_back(std::exchange(warp->products[lane], {}));
 }

@@ -1,0 +1,44 @@
+package device
+
+import "math"
+
+// A Resident is a Stream with memory of its own, as a GPU's has. It spares the host the two costs of a private
+// step that grow with the number of examples: drawing their noise, and fetching a sum for every micro-batch.
+type Resident interface {
+	Stream
+	// SetNoise makes the following Runs see a lane's input with this noise. SetInput does not change it.
+	SetNoise(input string, lane int, n Noise) error
+	// HoldSum makes Accumulate leave the integers on the device from now on, and not add them to its sum.
+	HoldSum()
+	// TakeSum adds the integers that the device holds to sum, and wipes them there.
+	TakeSum(sum []int32) error
+}
+
+// Noise replaces the first Count numbers x of an input by Signal·x + Noise·ε, before any rounding to the device's
+// precision. ε is standard normal, and a function of Seed and the number's position. This is the noise of
+// diffusion, on which no guarantee rests.
+type Noise struct {
+	Seed          [4]uint32
+	Signal, Noise float32
+	Count         int32
+}
+
+// Apply defines the noise, to within float32's rounding: it changes x in place. ε is Box and Muller's
+// transform of two words of Philox.
+func (n Noise) Apply(x []float32) {
+	for i := range x[:n.Count] {
+		bits := philox([4]uint32{uint32(i), 0, n.Seed[2], n.Seed[3]}, n.Seed[0], n.Seed[1])
+		radius := math.Sqrt(-2 * math.Log(float64(bits[0]>>8+1)*0x1p-24))
+		x[i] = n.Signal*x[i] + n.Noise*float32(radius*math.Cos(math.Pi*float64(bits[1]>>8)*0x1p-23))
+	}
+}
+
+// philox is Philox4x32-10 (Salmon et al. 2011) of a counter.
+func philox(c [4]uint32, key0, key1 uint32) [4]uint32 {
+	for range 10 {
+		first, second := 0xd2511f53*uint64(c[0]), 0xcd9e8d57*uint64(c[2])
+		c = [4]uint32{uint32(second>>32) ^ c[1] ^ key0, uint32(second), uint32(first>>32) ^ c[3] ^ key1, uint32(first)}
+		key0, key1 = key0+0x9e3779b9, key1+0xbb67ae85
+	}
+	return c
+}
