@@ -47,11 +47,6 @@ func serve(o *options, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if s.torch != nil {
-			s.torch.end()
-		}
-	}()
 	results := json.NewEncoder(out)
 	for _, c := range checks[from:] {
 		r := c.do(s)

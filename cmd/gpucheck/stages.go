@@ -35,7 +35,7 @@ var stages = []stage{
 	{"encoder", "the encoder's features and their gradient against the processor's", time.Minute, 30 * time.Second, true, encoderChecks},
 	{"speed", "images a second of fine-tuning, pre-training and sampling", 5 * time.Minute, time.Minute, false, speedChecks},
 	{"kernels", "each op's share of the peak that bounds it", 2 * time.Minute, 30 * time.Second, false, kernelChecks},
-	{"torch", "the same work in PyTorch, where it is installed", 5 * time.Minute, 3 * time.Minute, false, torchChecks},
+	{"torch", "fine-tuning and sampling beside compiled PyTorch, where it is installed", 8 * time.Minute, 6 * time.Minute, false, torchChecks},
 	{"run", "dploda's default run, shortened, without and with the encoder; the GPU's busy share", 6 * time.Minute, 3 * time.Minute, false, runChecks},
 }
 
@@ -47,8 +47,6 @@ type testbed struct {
 	devices map[cuda.Options]device.Device
 	made    map[string]*trained // by name
 	peaks   *peaks
-	torch   *pytorch
-	noTorch bool // on this machine
 }
 
 func newTestbed(o *options) (*testbed, error) {

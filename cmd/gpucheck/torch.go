@@ -11,82 +11,131 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/model/unet"
 )
 
-// comparison is a work here and in PyTorch, measured in turn; the rates are medians.
+// comparison is a work here and in PyTorch, measured in turn; the rates are medians, in images a second.
 type comparison struct {
-	Net        string         `json:"net"`
-	Work       string         `json:"work"`
-	MicroBatch int            `json:"micro_batch"` // of dploda
-	Dploda     float64        `json:"dploda_images_per_second"`
-	PyTorch    float64        `json:"torch_images_per_second"`
-	Ratio      float64        `json:"ratio"`
-	Version    string         `json:"torch"`
-	Ways       map[string]any `json:"ways"` // PyTorch's: images a second, or why not
+	Net        string             `json:"net"`
+	Work       string             `json:"work"`
+	MicroBatch int                `json:"micro_batch"`       // of dploda
+	TorchBatch int                `json:"torch_micro_batch"` // noised images that PyTorch computes at once
+	Copies     int                `json:"copies,omitempty"`
+	Dploda     float64            `json:"dploda_images_per_second"`
+	PyTorch    float64            `json:"torch_images_per_second"` // of its fastest way
+	Ratio      float64            `json:"ratio"`
+	Version    string             `json:"torch"`
+	Ways       map[string]float64 `json:"ways"`
+	Failed     map[string]string  `json:"failed,omitempty"` // ways, with the reason
 }
 
-func torchChecks(o *options) []check {
-	return o.eachWork(func(s *testbed, n net, work string, lanes int) (any, string, error) {
-		if s.noTorch {
-			return nil, "", errNotRun
-		}
-		if s.torch == nil {
-			if err := s.startTorch(); err != nil {
-				s.noTorch = true
-				return nil, "not compared: " + err.Error(), errNotRun
+// A peer is a process of PyTorch that has prepared a work, or why there is none.
+type peer struct {
+	net
+	work    string
+	process *pytorch
+	failed  map[string]string
+	err     error
+}
+
+// peers are the works that are compared: fine-tuning and sampling, on the networks that users adapt.
+func (o *options) peers() (peers []*peer) {
+	for _, n := range o.nets() {
+		for _, work := range []string{finetune, sample} {
+			if n.torchBatch > 0 {
+				peers = append(peers, &peer{net: n, work: work})
 			}
 		}
-		c, err := s.compare(n, work, lanes)
-		if err != nil {
-			return nil, "", err
-		}
-		return c, fmt.Sprintf("%s %s: dploda %.0f images/s, PyTorch %s %.0f (%s), ratio %.2f", n.name, work, c.Dploda, c.Version, c.PyTorch, c.fastest(), c.Ratio), nil
-	})
+	}
+	return peers
 }
 
-func (s *testbed) compare(n net, work string, lanes int) (*comparison, error) {
-	t, err := s.trained(n)
+func torchChecks(o *options) (checks []check) {
+	peers := o.peers()
+	for i, p := range peers {
+		checks = append(checks, check{p.name + " " + p.work, func(s *testbed) (any, string, error) {
+			if p.process == nil && p.err == nil {
+				s.prepare(peers[i:])
+			}
+			if p.process == nil {
+				return nil, "not compared: " + p.err.Error(), errNotRun
+			}
+			defer p.process.end()
+			c, err := s.compare(p)
+			if err != nil {
+				return nil, "", err
+			}
+			return c, fmt.Sprintf("%s %s: dploda %.0f images/s, PyTorch %s %.0f, ratio %.2f", p.name, p.work, c.Dploda, c.Version, c.PyTorch, c.Ratio), nil
+		}})
+	}
+	return checks
+}
+
+// prepare has all peers compile at once, which takes each of them minutes of one core.
+func (s *testbed) prepare(peers []*peer) {
+	var all sync.WaitGroup
+	for _, p := range peers {
+		all.Go(func() {
+			if p.process, p.err = s.startTorch(); p.err != nil {
+				return
+			}
+			config := p.config
+			config.InChannels = config.OutChannels // prototypes are a hundredth of the work
+			p.err = p.process.ask(torchTask{Work: p.work, Config: &config, Images: p.torchBatch, Copies: p.copies, Rank: p.rank, Evaluations: evaluations(p.work)}, &p.failed)
+		})
+	}
+	all.Wait()
+}
+
+func (s *testbed) compare(p *peer) (*comparison, error) {
+	if p.err != nil {
+		return nil, p.err
+	}
+	lanes := s.usualLanes()
+	j, err := s.job(p.net, p.work, lanes)
 	if err != nil {
 		return nil, err
 	}
-	c := &comparison{Net: n.name, Work: work, MicroBatch: lanes, Version: s.torch.version}
-	config := t.config
-	config.InChannels = config.OutChannels // prototypes are a hundredth of the work
-	err = s.ask(torchTask{Work: work, Config: &config, Images: streams * lanes, Copies: n.copies, Rank: n.rank, Evaluations: evaluations(work), Trial: 10 * s.seconds}, c)
-	if err != nil {
-		return nil, err
-	}
-	if c.fastest() == "" {
-		return nil, fmt.Errorf("no way of PyTorch works: %v", c.Ways)
-	}
-	// Only now, for PyTorch has taken what memory its fastest way needs.
-	j, err := s.job(n, work, lanes)
-	if err != nil {
-		return nil, err
-	}
+	defer device.Close(j.exe.Executable)
 	images, err := s.size(j, lanes)
 	if err != nil {
 		return nil, err
 	}
-	var ours, theirs []float64
-	for range 3 {
+	const rounds = 3
+	ours, theirs := []float64{}, map[string][]float64{}
+	for range rounds {
 		seconds, _, err := s.median(j, images)
 		if err != nil {
 			return nil, err
 		}
-		var answer struct {
-			Rate float64 `json:"images_per_second"`
-		}
-		if err := s.ask(torchTask{Seconds: s.seconds}, &answer); err != nil {
+		var rates map[string]float64
+		if err := p.process.ask(torchTask{Seconds: s.seconds}, &rates); err != nil {
 			return nil, err
 		}
-		ours, theirs = append(ours, float64(images)/seconds), append(theirs, answer.Rate)
+		ours = append(ours, float64(images)/seconds)
+		for way, rate := range rates {
+			theirs[way] = append(theirs[way], rate)
+		}
 	}
-	slices.Sort(ours)
-	slices.Sort(theirs)
-	c.Dploda, c.PyTorch, c.Ratio = ours[1], theirs[1], ours[1]/theirs[1]
+	if len(theirs) == 0 {
+		return nil, fmt.Errorf("no way of PyTorch works: %v", p.failed)
+	}
+	median := func(rates []float64) float64 { return slices.Sorted(slices.Values(rates))[rounds/2] }
+	c := &comparison{
+		Net: p.name, Work: p.work, MicroBatch: lanes, TorchBatch: p.torchBatch, Dploda: median(ours), Version: p.process.version,
+		Ways: map[string]float64{}, Failed: p.failed,
+	}
+	if p.work == finetune {
+		c.Copies = p.copies
+	}
+	for way, rates := range theirs {
+		c.Ways[way] = median(rates)
+		c.PyTorch = max(c.PyTorch, c.Ways[way])
+	}
+	c.Ratio = c.Dploda / c.PyTorch
 	return c, nil
 }
 
@@ -97,20 +146,9 @@ func evaluations(work string) int {
 	return 1
 }
 
-// fastest is the name of PyTorch's way that was taken.
-func (c *comparison) fastest() string {
-	best, name := 0.0, ""
-	for way, rate := range c.Ways {
-		if v, ok := rate.(float64); ok && v > best {
-			best, name = v, way
-		}
-	}
-	return name
-}
-
-// torchScripts are PyTorch's side of the comparison: torch_gpu.py is started, the other imported.
+// torchScripts are PyTorch's side of the comparison: torch_gpu.py is started, the others are imported.
 //
-//go:embed torch_gpu.py torch_peer.py
+//go:embed torch_*.py
 var torchScripts embed.FS
 
 // pytorch is a process of torch_gpu.py.
@@ -131,30 +169,29 @@ type torchTask struct {
 	Copies      int          `json:"copies,omitempty"`
 	Rank        int          `json:"rank,omitempty"`
 	Evaluations int          `json:"evaluations,omitempty"`
-	Trial       float64      `json:"trial_seconds,omitempty"`
 	Seconds     float64      `json:"seconds,omitempty"`
 }
 
-func (s *testbed) startTorch() error {
+func (s *testbed) startTorch() (*pytorch, error) {
 	folder, err := os.MkdirTemp("", "gpucheck")
 	if err != nil {
-		return err
+		return nil, err
 	}
 	p := &pytorch{folder: folder, cmd: exec.Command(s.python, "torch_gpu.py")}
 	if err := os.CopyFS(folder, torchScripts); err != nil {
-		return err
+		return nil, err
 	}
 	p.cmd.Dir, p.cmd.Stderr = folder, &p.said
 	if p.in, err = p.cmd.StdinPipe(); err != nil {
-		return err
+		return nil, err
 	}
 	out, err := p.cmd.StdoutPipe()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	p.out = bufio.NewReader(out)
 	if err := p.cmd.Start(); err != nil {
-		return err
+		return nil, err
 	}
 	var hello struct {
 		Torch string
@@ -165,20 +202,10 @@ func (s *testbed) startTorch() error {
 	}
 	if err != nil {
 		p.end()
-		return err
+		return nil, err
 	}
-	p.version, s.torch = hello.Torch, p
-	return nil
-}
-
-// ask ends a process that fails, so that the next check starts another.
-func (s *testbed) ask(task torchTask, answer any) error {
-	err := s.torch.ask(task, answer)
-	if err != nil {
-		s.torch.end()
-		s.torch = nil
-	}
-	return err
+	p.version = hello.Torch
+	return p, nil
 }
 
 func (p *pytorch) ask(task torchTask, answer any) error {
@@ -198,7 +225,6 @@ func (p *pytorch) answer(answer any) error {
 	return json.Unmarshal(line, answer)
 }
 
-// end may be called twice.
 func (p *pytorch) end() {
 	_ = p.in.Close() // which ends it
 	_ = p.cmd.Wait()

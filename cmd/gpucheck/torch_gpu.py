@@ -1,226 +1,102 @@
 """PyTorch's side of cmd/gpucheck, which starts it and gives it lines of JSON.
 
-Needs torch alone: the U-Net below is diffusers' UNet2DModel. Everything is in
-bfloat16, the fastest way; the work itself is torch_peer's.
+Needs torch alone. Everything is in bfloat16, and every step is replayed as one CUDA graph,
+which is the fastest way; the work itself is torch_peer's and torch_compiled's.
 """
 
 import json
-import math
 import statistics
 import sys
 import time
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import Any
 
 import torch
+import torch_compiled as compiled
 import torch_peer as peer
-from torch import nn
-from torch.nn import functional as F
+import torch_unet
 
-AT_A_TIME = (64, 128, 32)  # examples of a fine-tuning step that are computed at once
 DEVICE = "cuda" if torch.cuda.is_available() else "cpu"
+LAYOUT = "channels_last"
+
+Step = Callable[[], object]
+Task = dict[str, Any]
 
 
-class Residual(nn.Module):
-    def __init__(self, c, cin, cout, emb):
-        super().__init__()
-        self.norm1 = nn.GroupNorm(c["norm_num_groups"], cin, c["norm_eps"])
-        self.conv1 = nn.Conv2d(cin, cout, 3, padding=1)
-        self.time_emb_proj = nn.Linear(emb, cout)
-        self.norm2 = nn.GroupNorm(c["norm_num_groups"], cout, c["norm_eps"])
-        self.conv2 = nn.Conv2d(cout, cout, 3, padding=1)
-        self.conv_shortcut = nn.Conv2d(cin, cout, 1) if cin != cout else nn.Identity()
-
-    def forward(self, x, emb):
-        h = self.conv1(F.silu(self.norm1(x))) + self.time_emb_proj(F.silu(emb))[:, :, None, None]
-        return self.conv_shortcut(x) + self.conv2(F.silu(self.norm2(h)))
-
-
-class Attention(nn.Module):
-    def __init__(self, c, width):
-        super().__init__()
-        self.heads = width // (c["attention_head_dim"] or width)
-        self.group_norm = nn.GroupNorm(c["norm_num_groups"], width, c["norm_eps"])
-        self.to_q, self.to_k, self.to_v = (nn.Linear(width, width) for _ in range(3))
-        self.to_out = nn.ModuleList([nn.Linear(width, width)])
-
-    def forward(self, x):
-        n, c, h, w = x.shape
-        y = self.group_norm(x).flatten(2).mT
-        q, k, v = (f(y).view(n, h * w, self.heads, -1).transpose(1, 2) for f in (self.to_q, self.to_k, self.to_v))
-        y = F.scaled_dot_product_attention(q, k, v).transpose(1, 2).reshape(n, h * w, c)
-        return x + self.to_out[0](y).mT.reshape(n, c, h, w)
-
-
-class Resampler(nn.Module):
-    """Halves or doubles the sides."""
-
-    def __init__(self, width, stride, padding):
-        super().__init__()
-        self.conv = nn.Conv2d(width, width, 3, stride, padding)
-        self.doubles, self.pads = stride == 1, padding == 0
-
-    def forward(self, x):
-        if self.doubles:
-            x = F.interpolate(x, scale_factor=2.0, mode="nearest")
-        elif self.pads:
-            x = F.pad(x, (0, 1, 0, 1))
-        return self.conv(x)
-
-
-class Block(nn.Module):
-    """A level on one side, or the middle; attention follows each of its first layers."""
-
-    def __init__(self, c, widths, out, emb, attention, resampler=None):
-        super().__init__()
-        self.resnets = nn.ModuleList(Residual(c, w, out, emb) for w in widths)
-        self.attentions = nn.ModuleList(Attention(c, out) for _ in range(attention))
-        if resampler:
-            setattr(self, resampler[0], nn.ModuleList([Resampler(out, *resampler[1:])]))
-        self.resampler = resampler and resampler[0]
-
-    def layer(self, i, x, emb):
-        x = self.resnets[i](x, emb)
-        return self.attentions[i](x) if i < len(self.attentions) else x
-
-    def resample(self, x):
-        return getattr(self, self.resampler)[0](x)
-
-
-class TimeEmbedding(nn.Module):
-    def __init__(self, c, width):
-        super().__init__()
-        self.c, self.linear_1, self.linear_2 = c, nn.Linear(c["block_out_channels"][0], width), nn.Linear(width, width)
-
-    def forward(self, timestep):
-        half = self.linear_1.in_features // 2
-        angle = torch.arange(half, dtype=torch.float32, device=timestep.device) * (-math.log(10000) / (half - self.c["freq_shift"]))
-        angle = timestep[:, None].float() * angle.exp()
-        waves = [angle.cos(), angle.sin()] if self.c["flip_sin_to_cos"] else [angle.sin(), angle.cos()]
-        return self.linear_2(F.silu(self.linear_1(torch.cat(waves, 1).to(self.linear_1.weight.dtype))))
-
-
-class UNet(nn.Module):
-    def __init__(self, **c):
-        super().__init__()
-        widths, layers = c["block_out_channels"], c["layers_per_block"]
-        emb, last = c["time_embedding_dim"] or 4 * widths[0], len(widths) - 1
-        self.time_embedding = TimeEmbedding(c, emb)
-        self.class_embedding = nn.Embedding(c["num_class_embeds"], emb)
-        self.conv_in = nn.Conv2d(c["in_channels"], widths[0], 3, padding=1)
-        self.down_blocks, self.up_blocks = nn.ModuleList(), nn.ModuleList()
-        skips, x = [widths[0]], widths[0]
-        for i, w in enumerate(widths):
-            down = ("downsamplers", 2, c["downsample_padding"]) if i < last else None
-            attention = layers if c["down_block_types"][i].startswith("Attn") else 0
-            self.down_blocks.append(Block(c, [x] + [w] * (layers - 1), w, emb, attention, down))
-            skips += [w] * (layers + (i < last))
-            x = w
-        self.mid_block = Block(c, [x, x], x, emb, int(c["add_attention"]))
-        for i, w in enumerate(reversed(widths)):
-            taken = [x + skips.pop()] + [w + skips.pop() for _ in range(layers)]
-            attention = layers + 1 if c["up_block_types"][i].startswith("Attn") else 0
-            self.up_blocks.append(Block(c, taken, w, emb, attention, ("upsamplers", 1, 1) if i < last else None))
-            x = w
-        self.conv_norm_out = nn.GroupNorm(c["norm_num_groups"], x, c["norm_eps"])
-        self.conv_out = nn.Conv2d(x, c["out_channels"], 3, padding=1)
-
-    def forward(self, sample, timestep, class_labels, return_dict=False):
-        emb = self.time_embedding(timestep) + self.class_embedding(class_labels)
-        x = self.conv_in(sample)
-        skips = [x]
-        for block in self.down_blocks:
-            for i in range(len(block.resnets)):
-                x = block.layer(i, x, emb)
-                skips.append(x)
-            if block.resampler:
-                x = block.resample(x)
-                skips.append(x)
-        x = self.mid_block.resnets[1](self.mid_block.layer(0, x, emb), emb)
-        for block in self.up_blocks:
-            for i in range(len(block.resnets)):
-                x = block.layer(i, torch.cat([x, skips.pop()], 1), emb)
-            if block.resampler:
-                x = block.resample(x)
-        return (self.conv_out(F.silu(self.conv_norm_out(x))),)
-
-
-def synchronize():
-    if DEVICE == "cuda":
-        torch.cuda.synchronize()
-
-
-def rate(step, images, seconds):
+def rate(step: Step, images: float, seconds: float) -> float:
     """Images a second of the median step."""
-    times, start = [], time.perf_counter()
+    times: list[float] = []
+    start = time.perf_counter()
     while not times or time.perf_counter() - start < seconds:
         begin = time.perf_counter()
         step()
-        synchronize()
+        if DEVICE == "cuda":
+            torch.cuda.synchronize()
         times.append(time.perf_counter() - begin)
     return images / statistics.median(times)
 
 
-def ways(task):
+def graphed(step: Step) -> Step:
+    """Compiles and warms up a step, and captures it, so that Python launches no kernels."""
+    if DEVICE != "cuda":
+        step()
+        return step
+    torch.cuda.synchronize()
+    stream, graph = torch.cuda.Stream(), torch.cuda.CUDAGraph()
+    with torch.cuda.stream(stream):
+        for _ in range(3):
+            step()
+    with torch.cuda.graph(graph, stream=stream):
+        step()
+    return lambda _holds_the_weights=step: graph.replay()  # type: ignore[misc]
+
+
+def eager_finetune(config: Task, examples: int, copies: int, rank: int) -> Step:
+    peer.AT_A_TIME = examples
+    return peer.finetune(config, examples, copies, rank, "bmm", LAYOUT)
+
+
+def ways(task: Task) -> Iterator[tuple[str, Callable[[], Step], float]]:
     """The ways of a work: a name, how to prepare a step, and the images of one."""
-    config, images = task["config"], task["images"]
+    config, images, rank = task["config"], task["images"], task["rank"]
     if task["work"] == "finetune":
-        for way in ("bmm", "grouped", "vmap"):
-            for n in AT_A_TIME if task["images"] >= max(AT_A_TIME) else (task["images"],):
-                def prepare(n=n, way=way):
-                    peer.AT_A_TIME = n
-                    return peer.finetune(config, n, task["copies"], task["rank"], way, "channels_last")
-                yield f"{way}, {n} examples", prepare, n
+        examples = max(1, images // task["copies"])
+        for name, finetune in ("compiled", compiled.finetune), ("eager", eager_finetune):
+            yield name, partial(finetune, config, examples, task["copies"], rank), examples
         return
-    for compiled in (False, True):
-        def prepare(compiled=compiled):
-            if compiled:
-                peer.predict = torch.compile(eager)
-            if task["work"] == "pretrain":
-                return peer.pretrain(config, images, "channels_last")
-            return peer.evaluate(config, images, task["rank"], "channels_last")
-        yield "compiled" if compiled else "eager", prepare, images / task["evaluations"]
+    evaluate = partial(peer.evaluate, config, images, rank, LAYOUT)
+    yield "compiled", partial(evaluate, compiled.compile_blocks), images / task["evaluations"]
+    yield "eager", evaluate, images / task["evaluations"]
 
 
-eager = peer.predict
-
-
-def fastest(task):
-    """The fastest way's step, its images, and what became of all ways."""
-    best, tried, began = (0, None, 0, eager), {}, time.perf_counter()
+def prepared(task: Task) -> tuple[dict[str, tuple[Step, float]], dict[str, object]]:
+    """The step and images of each way that works, and why the others do not."""
+    steps: dict[str, tuple[Step, float]] = {}
+    failed: dict[str, object] = {}
     for name, prepare, images in ways(task):
-        if best[1] and time.perf_counter() - began > task["trial_seconds"]:
-            tried[name] = "not tried: the time was up"
-            continue
-        peer.predict = eager
         try:
             with torch.device(DEVICE):
                 step = prepare()
-            step()
-            tried[name] = rate(step, images, 0.5)
-            if tried[name] > best[0]:
-                best = tried[name], step, images, peer.predict
+            steps[name] = graphed(step), images
         except Exception as e:  # too little memory, or a way that does not work there
-            tried[name] = f"{type(e).__name__}: {e}"[:200]
-        step = None
-        if DEVICE == "cuda":
-            torch.cuda.empty_cache()
-    peer.predict = best[3]  # steps look it up when they run
-    return best[1], best[2], tried
+            failed[name] = f"{type(e).__name__}: {e}"[:300]
+    return steps, failed
 
 
-def main():
+def main() -> None:
     torch.backends.cudnn.benchmark = True
     torch.set_default_dtype(torch.bfloat16)
-    peer.UNet2DModel = UNet
-    step = images = None
+    peer.UNet2DModel = torch_unet.UNet
+    steps: dict[str, tuple[Step, float]] = {}
     print(json.dumps({"torch": torch.__version__, "cuda": DEVICE == "cuda"}), flush=True)
     for line in sys.stdin:
         task = json.loads(line)
         if "config" in task:
-            step = None
-            step, images, tried = fastest(task)
-            answer = {"ways": tried}
+            steps.clear()
+            steps, answer = prepared(task)
         else:
-            answer = {"images_per_second": rate(step, images, task["seconds"])}
+            answer = {name: rate(step, images, task["seconds"] / len(steps)) for name, (step, images) in steps.items()}
         print(json.dumps(answer), flush=True)
 
 

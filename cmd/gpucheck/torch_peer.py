@@ -294,9 +294,10 @@ def pretrain(config, images, layout):
     return step
 
 
-def evaluate(config, images, rank, layout):
+def evaluate(config, images, rank, layout, prepare=lambda model: None):
     """One network evaluation of sampling with adapters, with an update."""
     model, batch = adapted(config, rank, layout), Batch(config, images, 1, layout)
+    prepare(model)
     x, a, s = batch.sample, 0.8, 0.6
 
     @torch.inference_mode()

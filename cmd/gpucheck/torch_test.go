@@ -8,48 +8,39 @@ import (
 	"testing"
 )
 
-// fastest lets PyTorch's ways of a work have given rates and runs the chosen step.
-const fastest = `
-import torch, torch_gpu as gpu, torch_peer as peer
+// sameGradients gives both of PyTorch's ways the same weights and images.
+const sameGradients = `
+import copy, torch, torch_compiled as compiled, torch_peer as peer, torch_unet
 
-def gradients(model, batch):
-    batch.loss(model)
-    done.append(batch.examples)
-    return {"w": torch.ones(batch.examples, 1)}
-
-def fastest(work, *rates):
-    rates = iter(rates)
-    gpu.rate = lambda *_: next(rates, 1)
-    config = dict(in_channels=1, sample_size=2, num_class_embeds=3)
-    step, images, _ = gpu.fastest(dict(work=work, config=config, images=128, copies=1, rank=1, evaluations=1, trial_seconds=600))
-    done.clear()
-    step()
-    return images
-
-done = []
-peer.adapted = lambda *_: None
-peer.GRADIENTS = dict.fromkeys(peer.GRADIENTS, gradients)
-gpu.eager = peer.predict = lambda model, x, *_: x
-torch.compile = lambda f: lambda *args: done.append("compiled") or f(*args)
+peer.UNet2DModel = torch_unet.UNet
+torch.set_default_dtype(torch.float64)
+torch.Tensor.float = lambda x: x
+for padding in 0, 1:
+    config = dict(
+        in_channels=2, out_channels=2, sample_size=4, num_class_embeds=3, time_embedding_dim=None, add_attention=True, block_out_channels=[4, 8],
+        layers_per_block=1, downsample_padding=padding, attention_head_dim=4, norm_num_groups=2, norm_eps=1e-5, flip_sin_to_cos=True, freq_shift=0,
+        down_block_types=["Down", "Attn"], up_block_types=["Attn", "Up"],
+    )
+    model, batch = peer.adapted(config, 2, "channels_last"), peer.Batch(config, 3, 2, "channels_last")
+    other = copy.deepcopy(model)
+    compiled.replace(other, peer.Adapted, lambda layer: compiled.Repeated(layer, batch.examples))
+    compiled.replace(other, torch.nn.GroupNorm, compiled.ChannelsLastNorm)
+    got, want = (
+        torch.cat([g.flatten(1) for g in gradients], 1).sort().values
+        for gradients in (compiled.gradients(other, batch), peer.by_vmap(model, batch).values())
+    )
+    torch.testing.assert_close(got, want)
+    assert not torch.allclose(want[0], want[1])
 `
 
-// TestTheFastestWayIsMeasured: the step that is measured is the one that was tried,
-// whatever was tried after it.
-func TestTheFastestWayIsMeasured(t *testing.T) {
+// TestPyTorchsCompiledWayHasEachExamplesGradient compares it with torch.func's. It orders the weights in its own way, so
+// each example's numbers are sorted.
+func TestPyTorchsCompiledWayHasEachExamplesGradient(t *testing.T) {
 	python := os.Getenv("DPLODA_PYTHON")
 	if python == "" {
 		t.Skip("set DPLODA_PYTHON to a Python with torch to run this test")
 	}
-	cmd := exec.Command(python, "-c", fastest+`
-images = fastest("finetune", 2)
-assert sum(done) == images, f"a step of {images} examples computes {done}"
-fastest("sample", 2, 1)
-assert not done, "what was tried after the fastest way was compiled, and so it is, too"
-fastest("sample", 1, 2)
-assert done == ["compiled"], "the fastest way was compiled and is not"
-fastest("finetune", 2)
-assert "compiled" not in done, "fine-tuning is compiled because sampling was"
-`)
+	cmd := exec.Command(python, "-c", sameGradients)
 	cmd.Env = append(os.Environ(), "PYTHONDONTWRITEBYTECODE=1")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
@@ -67,7 +58,7 @@ func TestWithoutTorch(t *testing.T) {
 	}
 }
 
-// TestPythonDies: what ends PyTorch's process fails one check, and the next begins anew.
+// TestPythonDies: what ends a process of PyTorch fails its check, with its last words.
 func TestPythonDies(t *testing.T) {
 	python := filepath.Join(t.TempDir(), "python")
 	if err := os.WriteFile(python, []byte(`#!/bin/sh
