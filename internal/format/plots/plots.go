@@ -3,6 +3,7 @@ package plots
 
 import (
 	"bytes"
+	"cmp"
 	"image"
 	"image/color"
 	"image/png"
@@ -120,6 +121,9 @@ func (p Plot) layOut() (*plot.Plot, plot.Legend, error) {
 		if drawn.XYs == nil {
 			continue
 		}
+		if p.Curves {
+			drawn.XYs = outline(drawn.XYs)
+		}
 		line, points, err := plotter.NewLinePoints(drawn)
 		if err != nil {
 			return nil, legend, err
@@ -144,6 +148,24 @@ func (p Plot) layOut() (*plot.Plot, plot.Legend, error) {
 		figure.Y.Min, figure.Y.Max = figure.Y.Min-1, figure.Y.Max+1
 	}
 	return figure, legend, nil
+}
+
+// outline keeps a long curve's ends, and the lowest and the highest point of each stretch that is as wide as the line.
+// The picture stays the same, while stroking 20,000 noisy points would take most of a minute.
+func outline(curve plotter.XYs) plotter.XYs {
+	if len(curve) <= 2*width {
+		return curve
+	}
+	kept := plotter.XYs{curve[0]}
+	byY := func(a, b plotter.XY) int { return cmp.Compare(a.Y, b.Y) }
+	for stretch := range slices.Chunk(curve, (len(curve)+width-1)/width) {
+		first, second := slices.MinFunc(stretch, byY), slices.MaxFunc(stretch, byY)
+		if first.X > second.X {
+			first, second = second, first
+		}
+		kept = append(kept, first, second)
+	}
+	return append(kept, curve[len(curve)-1])
 }
 
 // logarithmic gives an axis a tick at each value, with a label where that overlaps no other.
