@@ -284,14 +284,14 @@ func (mig *migration) copyRun(r ledger.RunView) error {
 				return err
 			}
 			for _, ref := range refs {
-				if _, err := store.Get(ref); err != nil {
+				if _, err := checkpoint.ReadWhole(store.Path(ref)); err != nil {
 					continue // damaged: nobody can use it
 				}
 				name := path.Join(where, filepath.Base(store.Path(ref)))
 				if err := mig.copyFile(name); err != nil {
 					return err
 				}
-				if where == files.checkpointsPath {
+				if where == files.checkpointsPath && slices.Contains(newestOf(refs), ref) { // a base is fetched with what continues it
 					mig.agreed = append(mig.agreed, jobs.Agree{Path: path.Join(where, ref.Label), Hash: ref.Hash})
 				}
 			}

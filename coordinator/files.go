@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
-	"slices"
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/dp/ledger"
@@ -21,6 +20,7 @@ type phaseFiles struct {
 	sumsPath          string
 	checkpointsPath   string
 	checkpoints, sums *checkpoint.Store
+	summaries         map[checkpoint.Ref]summary // of the private checkpoints here that were seen
 }
 
 func runFolder(stateDir string, run ledger.RunID) string {
@@ -32,7 +32,7 @@ func openPhaseFiles(replicas Replicas, run ledger.RunID, phase string) (*phaseFi
 }
 
 func openFiles(replicas Replicas, dir string) (f *phaseFiles, err error) {
-	f = &phaseFiles{replicas: replicas, sumsPath: path.Join(dir, "sums"), checkpointsPath: path.Join(dir, "checkpoints")}
+	f = &phaseFiles{replicas: replicas, summaries: map[checkpoint.Ref]summary{}, sumsPath: path.Join(dir, "sums"), checkpointsPath: path.Join(dir, "checkpoints")}
 	if f.checkpoints, err = replicas.Store(f.checkpointsPath); err != nil {
 		return nil, err
 	}
@@ -196,57 +196,8 @@ func (f *phaseFiles) checkSums(known map[string]bool, stateDir string) error {
 	return nil
 }
 
-// publishCheckpoint makes c durable on a majority of replicas.
-func (f *phaseFiles) publishCheckpoint(ctx context.Context, term uint64, c Checkpoint) (checkpoint.Ref, error) {
-	sections, err := EncodeCheckpoint(c)
-	if err != nil {
-		return checkpoint.Ref{}, err
-	}
-	return f.replicas.Publish(ctx, term, f.checkpointsPath, checkpointLabel(c.Position.Charges), sections, nil)
-}
-
-func (f *phaseFiles) checkpoint(ctx context.Context, ref checkpoint.Ref) (c Checkpoint, err error) {
-	sections, err := f.get(ctx, f.checkpoints, f.checkpointsPath, ref)
-	if err != nil {
-		return c, err
-	}
-	if c, err = ParseCheckpoint(sections); err != nil {
-		err = fmt.Errorf("%s: %w", f.checkpoints.Path(ref), err)
-	}
-	return c, err
-}
-
 // drop removes all of the phase's files here, the oldest first.
 func (f *phaseFiles) drop() error {
 	none := func(checkpoint.Ref) bool { return false }
 	return errors.Join(f.sums.Keep(none), f.checkpoints.Keep(none))
-}
-
-// keptCheckpoints: if the newest is found damaged, the one before it and the
-// noised sums committed since then lead to the same state.
-const keptCheckpoints = 2
-
-// retain removes the checkpoints but the newest ones, and the noised sums that
-// the oldest of these covers, but for so many of the last.
-func (f *phaseFiles) retain(commits []commit, last int, open *ledger.OpenPlan) error {
-	refs, err := f.checkpoints.List()
-	if err != nil || len(refs) == 0 {
-		return err
-	}
-	refs = refs[max(0, len(refs)-keptCheckpoints):]
-	if err := f.checkpoints.Keep(func(r checkpoint.Ref) bool { return slices.Contains(refs, r) }); err != nil {
-		return err
-	}
-	oldest, err := f.checkpoint(context.Background(), refs[0])
-	if err != nil {
-		return nil // damaged: keep every sum
-	}
-	needed := map[string]bool{}
-	for _, c := range commits[max(0, min(oldest.Position.Commits, len(commits)-last)):] {
-		needed[c.Charge.String()] = true
-	}
-	if open != nil && open.Charged {
-		needed[open.Charge.String()] = true
-	}
-	return f.sums.Keep(func(r checkpoint.Ref) bool { return needed[r.Label] })
 }

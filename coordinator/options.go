@@ -95,6 +95,8 @@ type Options struct {
 	// checkpoints and noised sums.
 	wrapLog func(logStore) logStore
 	fault   func(op string) (limit int, err error)
+	// leastContinued, in tests, replaces defaultLeastContinued.
+	leastContinued int
 }
 
 const defaultMaxFailures = 5

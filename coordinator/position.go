@@ -40,7 +40,7 @@ const (
 
 // Tensors is what a Learner may have beside Learner: sections that others can
 // read, such as the released parameters in safetensors. Their names end in the
-// format's usual extension.
+// format's usual extension. One that ends in .jsonl should only grow, and is then not stored whole every time.
 type Tensors interface {
 	Tensors() ([]checkpoint.Section, error)
 }
@@ -81,9 +81,14 @@ type Checkpoint struct {
 
 // EncodeCheckpoint returns the sections of c's file.
 func EncodeCheckpoint(c Checkpoint) ([]checkpoint.Section, error) {
+	return c.sections(ledger.Export(c.Events))
+}
+
+// sections are those of c's file, given the export of its events.
+func (c Checkpoint) sections(exported []byte) ([]checkpoint.Section, error) {
 	b, err := json.Marshal(c.Position)
 	return append([]checkpoint.Section{
-		{Name: positionSection, Data: b}, {Name: learnerSection, Data: c.Learner}, {Name: eventsSection, Data: ledger.Export(c.Events)},
+		{Name: positionSection, Data: b}, {Name: learnerSection, Data: c.Learner}, {Name: eventsSection, Data: exported},
 	}, c.Tensors...), err
 }
 

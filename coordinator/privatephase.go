@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -22,6 +23,7 @@ type privatePhase struct {
 	drawn     plan.Mechanism // that of the noise: in a joint phase among the sites that remain
 	index     int            // among the run's phases
 	examples  int
+	writer    checkpointWriter
 	shares    *phaseFiles // nil unless the phase is joint
 
 	initial []byte          // of the learner
@@ -54,6 +56,7 @@ func newPrivatePhase(c *Coordinator, p Phase, index int, observe func(Progress))
 	s := &privatePhase{c: c, mechanism: p.Mechanism, drawn: p.Mechanism, index: index, examples: p.Examples}
 	s.phaseLoop = newPhaseLoop(s, driver.Driver{Name: p.Mechanism.Phase, Dim: p.Mechanism.Dim, Log: c.log, Workers: c.workers, Arrow: c.arrow}, c.store, files, p.Learner)
 	s.observe = observe
+	s.writer = checkpointWriter{files: files, least: cmp.Or(c.opt.leastContinued, defaultLeastContinued)}
 	if p.Mechanism.Joint() {
 		if s.shares, err = openShares(c.store.replicas, c.run, p.Mechanism.Phase); err != nil {
 			return nil, err

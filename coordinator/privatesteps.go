@@ -283,7 +283,7 @@ func (s *privatePhase) checkpoint(e core.Checkpoint) ([]core.Event, error) {
 			return nil, err
 		}
 	}
-	ref, err := s.files.publishCheckpoint(s.Tenure, s.term, c)
+	ref, err := s.writer.publish(s.Tenure, s.term, c, s.store.LogIsCurrent)
 	if err != nil {
 		return nil, err
 	}

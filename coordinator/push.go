@@ -36,8 +36,11 @@ func (l *phaseLoop) listen() (stop func()) {
 		}
 		return pass(ctx, take)
 	})
-	stopCheckpoints := l.files.replicas.Handle(l.files.checkpointsPath, func(ctx context.Context, _ checkpoint.Ref, _ []checkpoint.Section) ([]byte, error) {
-		return pass(ctx, l.takeCheckpoint)
+	stopCheckpoints := l.files.replicas.Handle(l.files.checkpointsPath, func(ctx context.Context, ref checkpoint.Ref, sections []checkpoint.Section) ([]byte, error) {
+		return pass(ctx, func() ([]byte, error) {
+			l.files.summarize(ref, sections)
+			return l.takeCheckpoint()
+		})
 	})
 	return func() {
 		cancel()

@@ -124,7 +124,7 @@ func (s *Store) newestWhole(r ledger.RunView, p ledger.PhaseView, fits func(Posi
 	}
 	refs, _ := files.checkpoints.List()
 	for _, ref := range slices.Backward(refs) {
-		if sections, err := files.checkpoints.Get(ref); err == nil {
+		if sections, err := checkpoint.ReadWhole(files.checkpoints.Path(ref)); err == nil {
 			if c, err = ParseCheckpoint(sections); err == nil && fits(c.Position) {
 				return c, true
 			}

@@ -45,7 +45,11 @@ func Replay(events [][]byte) (*Machine, error) {
 // Export encodes events for a file: the magic, then each entry behind its
 // length in four bytes, big-endian.
 func Export(events [][]byte) []byte {
-	b := []byte(exportMagic)
+	return ExportMore([]byte(exportMagic), events)
+}
+
+// ExportMore appends later events to what Export returned.
+func ExportMore(b []byte, events [][]byte) []byte {
 	for _, raw := range events {
 		b = binary.BigEndian.AppendUint32(b, uint32(len(raw)))
 		b = append(b, raw...)

@@ -397,7 +397,7 @@ func inspectSections(path string) (facts, error) {
 	if filepath.Ext(name) != ".dploda" {
 		return inspectPretraining(path)
 	}
-	sections, err := checkpoint.ReadFile(path)
+	sections, err := checkpoint.ReadWhole(path)
 	if err != nil {
 		return nil, err
 	}

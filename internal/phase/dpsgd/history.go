@@ -4,11 +4,17 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 )
 
 // history holds the Stats of each step, nil where they are unknown. It is not part of the learner's
 // state: checkpoints carry it beside that, so that a replica that missed steps draws the same curve.
-type history []*Stats
+type history struct {
+	steps []*Stats
+	// encoded has the lines of the first so many steps, so that a checkpoint encodes only the new ones.
+	encoded []byte
+	lines   int
+}
 
 // historyLine is a step of a history in a checkpoint.
 type historyLine struct {
@@ -18,32 +24,34 @@ type historyLine struct {
 
 // set takes a step in, counted from 1. It may come again, with another sum.
 func (h *history) set(step int, t Stats) {
-	for len(*h) < step {
-		*h = append(*h, nil)
+	for len(h.steps) < step {
+		h.steps = append(h.steps, nil)
 	}
-	(*h)[step-1] = &t
+	if h.steps[step-1] = &t; step <= h.lines {
+		h.encoded, h.lines = nil, 0
+	}
 }
 
 // StatsAt are those of a step, counted from 1; nil if they are unknown, or l is nil.
 func (l *Learner) StatsAt(step int) *Stats {
-	if l == nil || step > len(l.history) {
+	if l == nil || step > len(l.history.steps) {
 		return nil
 	}
-	return l.history[step-1]
+	return l.history.steps[step-1]
 }
 
-func (h history) encode() ([]byte, error) {
-	var b bytes.Buffer
-	lines := json.NewEncoder(&b)
-	for i, t := range h {
-		if t == nil {
-			continue
-		}
-		if err := lines.Encode(historyLine{i + 1, *t}); err != nil {
-			return nil, fmt.Errorf("the training curve at step %d: %w", i+1, err)
+// encode returns bytes that never change afterwards.
+func (h *history) encode() ([]byte, error) {
+	for ; h.lines < len(h.steps); h.lines++ {
+		if t := h.steps[h.lines]; t != nil {
+			line, err := json.Marshal(historyLine{h.lines + 1, *t})
+			if err != nil {
+				return nil, fmt.Errorf("the training curve at step %d: %w", h.lines+1, err)
+			}
+			h.encoded = append(append(h.encoded, line...), '\n')
 		}
 	}
-	return b.Bytes(), nil
+	return slices.Clip(h.encoded), nil
 }
 
 // decode takes in what encode wrote of a phase of so many steps.

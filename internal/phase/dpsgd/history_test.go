@@ -28,8 +28,8 @@ func TestAReplicaThatWasAwayKnowsTheHistory(t *testing.T) {
 	must(t, late.Recall(sections))
 	apply(whole, half, len(sums))
 	apply(late, half, len(sums))
-	if diff := cmp.Diff(whole.history, late.history); diff != "" || len(whole.history) != len(sums) || whole.StatsAt(1).Loss == nil {
-		t.Errorf("%d steps told something, of %d:\n%s", len(whole.history), len(sums), diff)
+	if diff := cmp.Diff(whole.history.steps, late.history.steps); diff != "" || len(whole.history.steps) != len(sums) || whole.StatsAt(1).Loss == nil {
+		t.Errorf("%d steps told something, of %d:\n%s", len(whole.history.steps), len(sums), diff)
 	}
 	if late.StatsAt(len(sums)+1) != nil {
 		t.Error("a step that was not taken told something")

@@ -121,7 +121,7 @@ func (l *Listing) read(path string) Found {
 	if _, err := fmt.Sscanf(filepath.Base(path), "charge-%d.", &f.label); err != nil {
 		f.label = -1
 	}
-	sections, err := checkpoint.ReadFile(path)
+	sections, err := checkpoint.ReadWhole(path)
 	if err == nil {
 		err = f.check(sections)
 	}

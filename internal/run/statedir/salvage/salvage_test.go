@@ -164,6 +164,32 @@ func TestABundleIsWhole(t *testing.T) {
 	}
 }
 
+func TestABundleJoinsAContinuedCheckpointToItsBase(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	var files [2][]checkpoint.Section
+	for step := range files {
+		c.step("b", step)
+		c.save("b", step+1)
+		paths := c.files("b")
+		files[step], _ = checkpoint.ReadFile(paths[len(paths)-1])
+	}
+	want := c.export()
+	store, err := checkpoint.OpenStore(coordinator.CheckpointFolder(c.state, c.run, "b"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	refs, _ := store.List()
+	base, newest := refs[len(refs)-2], refs[len(refs)-1]
+	_, err = store.Put(newest.Label, checkpoint.Continue(base, files[0], files[1]))
+	if err := errors.Join(err, os.Remove(store.Path(newest))); err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(want, c.export()); diff != "" {
+		t.Error(diff)
+	}
+}
+
 func TestARestoredSiteCanStillWithdraw(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)

@@ -1,0 +1,70 @@
+package checkpoint
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// A file may continue an earlier one of its store, its base, so that sections which only grow are not written
+// again and again. Such a file names its base in one section. A section whose name ends in continuedSuffix holds what
+// follows the base's section of that name. A base continues no other file.
+const (
+	baseSection     = "continues"
+	continuedSuffix = ", continued"
+)
+
+// Continue returns sections as a file that continues base, of which before are some sections. A section that does not
+// begin with its namesake in before stays whole.
+func Continue(base Ref, before, sections []Section) []Section {
+	short := slices.Clone(sections)
+	for i, s := range short {
+		if start, err := Find(before, s.Name); err == nil && bytes.HasPrefix(s.Data, start) {
+			short[i] = Section{s.Name + continuedSuffix, s.Data[len(start):]}
+		}
+	}
+	return append(short, Section{baseSection, []byte(base.filename())})
+}
+
+// BaseOf returns the file that sections continue, if they continue one.
+func BaseOf(sections []Section) (Ref, bool) {
+	name, _ := Find(sections, baseSection)
+	return parse(string(name))
+}
+
+// Complete undoes Continue, with a function that reads the base. It returns other sections as they are.
+func Complete(sections []Section, get func(Ref) ([]Section, error)) (whole []Section, _ error) {
+	base, ok := BaseOf(sections)
+	if !ok {
+		return sections, nil
+	}
+	before, err := get(base)
+	if err != nil {
+		return nil, fmt.Errorf("the file continues an earlier one, which cannot be read: %w", err)
+	}
+	for _, s := range sections {
+		if name, continued := strings.CutSuffix(s.Name, continuedSuffix); continued {
+			start, err := Find(before, name)
+			if err != nil {
+				return nil, errors.Join(errSections, err)
+			}
+			s = Section{name, slices.Concat(start, s.Data)}
+		}
+		if s.Name != baseSection {
+			whole = append(whole, s)
+		}
+	}
+	return whole, nil
+}
+
+// ReadWhole is ReadFile that completes a file from its base in the same folder.
+func ReadWhole(path string) ([]Section, error) {
+	sections, err := ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	return Complete(sections, (&Store{dir: filepath.Dir(path)}).Get)
+}

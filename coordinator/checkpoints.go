@@ -1,0 +1,163 @@
+package coordinator
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/dploda/dploda/checkpoint"
+	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/format/jsonfile"
+)
+
+// keptCheckpoints: if the newest is found damaged, the one before it and the
+// noised sums committed since then lead to the same state.
+const keptCheckpoints = 2
+
+// defaultLeastContinued is the size of ledger and training curve below which a checkpoint always holds them whole.
+const defaultLeastContinued = 256 << 10
+
+// checkpointWriter keeps a checkpoint's cost from growing with the ledger and the training curve. Once these two outweigh
+// the learner's state, most checkpoints continue an earlier one and hold only what is new. Checkpoints take turns
+// among keptCheckpoints bases, so that no single damaged file spoils all that are kept.
+type checkpointWriter struct {
+	files    *phaseFiles
+	least    int    // Options.leastContinued
+	exported []byte // the ledger's first entries
+	entries  int
+	bases    [keptCheckpoints]checkpointBase
+	turn     int
+}
+
+// checkpointBase is a whole checkpoint that later ones continue.
+type checkpointBase struct {
+	ref     checkpoint.Ref
+	growing []checkpoint.Section
+	// written is the bytes of all continuations. When they exceed the base's own, a new base is cheaper.
+	written int
+}
+
+// publish makes c durable on a majority of replicas. mayContinue says that all of them can read a continued file.
+func (w *checkpointWriter) publish(ctx context.Context, term uint64, c Checkpoint, mayContinue func() bool) (checkpoint.Ref, error) {
+	if w.exported == nil {
+		w.exported = ledger.Export(nil)
+	}
+	w.exported, w.entries = ledger.ExportMore(w.exported, c.Events[w.entries:]), len(c.Events)
+	sections, err := c.sections(w.exported)
+	if err != nil {
+		return checkpoint.Ref{}, err
+	}
+	here, err := w.files.checkpoints.List()
+	if err != nil {
+		return checkpoint.Ref{}, err
+	}
+	base := &w.bases[w.turn%len(w.bases)]
+	saved := sizeOf(base.growing)
+	continues := saved > max(w.least, len(c.Learner), base.written) && slices.Contains(here, base.ref) && mayContinue()
+	file := sections
+	if continues {
+		file = checkpoint.Continue(base.ref, base.growing, sections)
+	}
+	ref, err := w.files.replicas.Publish(ctx, term, w.files.checkpointsPath, checkpointLabel(c.Position.Charges), file, nil)
+	if err != nil {
+		return ref, err
+	}
+	w.files.summarize(ref, file)
+	growing := slices.DeleteFunc(sections, func(s checkpoint.Section) bool {
+		return s.Name != eventsSection && !strings.HasSuffix(s.Name, ".jsonl")
+	})
+	if w.turn++; continues {
+		base.written += sizeOf(growing) - saved
+	} else {
+		*base = checkpointBase{ref: ref, growing: growing}
+	}
+	return ref, nil
+}
+
+func sizeOf(sections []checkpoint.Section) (size int) {
+	for _, s := range sections {
+		size += len(s.Data)
+	}
+	return size
+}
+
+// checkpoint reads one, from other replicas if it must.
+func (f *phaseFiles) checkpoint(ctx context.Context, ref checkpoint.Ref) (c Checkpoint, err error) {
+	get := func(ref checkpoint.Ref) ([]checkpoint.Section, error) {
+		return f.get(ctx, f.checkpoints, f.checkpointsPath, ref)
+	}
+	sections, err := get(ref)
+	if err == nil {
+		sections, err = checkpoint.Complete(sections, get)
+	}
+	if err != nil {
+		return c, err
+	}
+	if c, err = ParseCheckpoint(sections); err != nil {
+		err = fmt.Errorf("%s: %w", f.checkpoints.Path(ref), err)
+	}
+	return c, err
+}
+
+// summary is what retain must know of a checkpoint, so that it reads no large file.
+type summary struct {
+	commits int
+	base    checkpoint.Ref // zero for a whole one
+}
+
+// summarize remembers a private checkpoint whose bytes are known to have its hash.
+func (f *phaseFiles) summarize(ref checkpoint.Ref, sections []checkpoint.Section) {
+	var at Position
+	if b, err := checkpoint.Find(sections, positionSection); err == nil && jsonfile.DecodeStrict(b, &at) == nil {
+		base, _ := checkpoint.BaseOf(sections)
+		f.summaries[ref] = summary{at.Commits, base}
+	}
+}
+
+// retain removes the checkpoints but the newest ones and their bases, and the noised sums that
+// the oldest of the newest covers, but for so many of the last.
+func (f *phaseFiles) retain(commits []commit, last int, open *ledger.OpenPlan) error {
+	here, err := f.checkpoints.List()
+	if err != nil || len(here) == 0 {
+		return err
+	}
+	newest := newestOf(here)
+	kept := slices.Clone(newest)
+	for _, ref := range newest {
+		if _, seen := f.summaries[ref]; !seen {
+			if sections, err := f.get(context.Background(), f.checkpoints, f.checkpointsPath, ref); err == nil {
+				f.summarize(ref, sections)
+			}
+		}
+		if base := f.summaries[ref].base; base != (checkpoint.Ref{}) {
+			kept = append(kept, base)
+			if !slices.Contains(here, base) { // this disk alone must be enough to restore from
+				_ = f.replicas.Fetch(context.Background(), f.checkpointsPath, base) // the next checkpoint tries again
+			}
+		}
+	}
+	keep := func(r checkpoint.Ref) bool { return slices.Contains(kept, r) }
+	if err := f.checkpoints.Keep(keep); err != nil {
+		return err
+	}
+	maps.DeleteFunc(f.summaries, func(r checkpoint.Ref, _ summary) bool { return !keep(r) })
+	oldest, whole := f.summaries[newest[0]]
+	if !whole {
+		return nil // keep every sum
+	}
+	needed := map[string]bool{}
+	for _, c := range commits[max(0, min(oldest.commits, len(commits)-last)):] {
+		needed[c.Charge.String()] = true
+	}
+	if open != nil && open.Charged {
+		needed[open.Charge.String()] = true
+	}
+	return f.sums.Keep(func(r checkpoint.Ref) bool { return needed[r.Label] })
+}
+
+// newestOf returns the checkpoints from which the stored sums lead on. Older ones are only kept as bases.
+func newestOf(refs []checkpoint.Ref) []checkpoint.Ref {
+	return refs[max(0, len(refs)-keptCheckpoints):]
+}
