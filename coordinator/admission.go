@@ -334,7 +334,7 @@ func (p *placement) settle(ctx context.Context, c *Coordinator, term uint64) err
 	if p.attach == nil {
 		return nil
 	}
-	if err := p.store.Prepare(p.attach.Version, p.sorted); err != nil {
+	if err := p.store.Prepare(p.attach.Version, p.sorted, c.opt.Run.Settings); err != nil {
 		return err
 	}
 	if err := c.store.publishTags(ctx, term, p.attach.Version); err != nil {

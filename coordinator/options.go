@@ -48,6 +48,8 @@ type RunIdentity struct {
 	// UnitNames returns the names that the data give to the run's units, of which only tags are kept;
 	// nil: they have none.
 	UnitNames func() ([]string, error)
+	// Settings are kept beside the tags, for later cohorts to inherit.
+	Settings []byte
 }
 
 // Options of Open. Fields without a default must be set.

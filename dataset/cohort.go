@@ -4,13 +4,16 @@ import (
 	"bytes"
 	"encoding/csv"
 	"fmt"
+	"maps"
 	"os"
+	"path"
 	"regexp"
 	"slices"
 
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/data/table"
+	"github.com/dploda/dploda/internal/format/terminal"
 )
 
 // Cohort lists the images that a run reads of a folder, each by its Opened.Path.
@@ -25,8 +28,8 @@ var (
 func (c Cohort) Encode() []byte {
 	rows := [][]string{cohortHeader}
 	for _, split := range []Split{Train, Test} {
-		for _, path := range slices.Compact(slices.Clone(c[split])) {
-			rows = append(rows, []string{cohortSplits[split], path})
+		for _, image := range slices.Compact(slices.Clone(c[split])) {
+			rows = append(rows, []string{cohortSplits[split], image})
 		}
 	}
 	var b bytes.Buffer
@@ -34,17 +37,18 @@ func (c Cohort) Encode() []byte {
 	return b.Bytes()
 }
 
+const renewCohort = "write it again by repeating 'dploda init' with --force"
+
 // readCohort returns the paths that a cohort's file lists for a split.
 func readCohort(file string, split Split) (map[string]bool, error) {
-	const remedy = "write it again with 'dploda init FOLDER'"
 	content, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("data.cohort cannot be read (%w): copy it beside the config or into the data folder, "+
-			"on every machine of a cluster, or %s", err, remedy)
+			"on every machine of a cluster, or %s", err, renewCohort)
 	}
 	rows, err := csv.NewReader(bytes.NewReader(bytes.TrimPrefix(content, []byte("\ufeff")))).ReadAll()
 	if err != nil || len(rows) == 0 || !slices.Equal(rows[0], cohortHeader) {
-		return nil, fmt.Errorf("%s (data.cohort) is no table with the columns split and image: %s", file, remedy)
+		return nil, fmt.Errorf("%s (data.cohort) is no table with the columns split and image: %s", file, renewCohort)
 	}
 	listed := map[string]bool{}
 	for _, row := range rows[1:] {
@@ -70,14 +74,15 @@ func (o *Opened) inCohort(file string) (*Opened, error) {
 		}
 	}
 	switch {
-	case kept == nil && o.split == Test:
+	case kept == nil && o.split == Test && len(listed) == 0:
 		return nil, fmt.Errorf("the cohort in %s %w", file, ErrNoHeldOut)
 	case kept == nil:
-		return nil, fmt.Errorf("%s (data.cohort) lists none of the folder's images: give the folder that it was written for", file)
+		return nil, fmt.Errorf("%s (data.cohort) lists none of the folder's images: give the folder that it was written for, or %s", file, renewCohort)
 	}
 	part := *o
 	part.whole = o
 	part.kept = kept
+	part.outdated = o.lacks(listed, file)
 	part.Memory = &Memory{c: o.c, h: o.h, w: o.w, classes: o.classes, labels: pick(o.labels, kept)}
 	part.read = func(i int) []uint8 { return o.Image(kept[i]) }
 	part.Names = pick(o.Names, kept)
@@ -92,6 +97,33 @@ func (o *Opened) inCohort(file string) (*Opened, error) {
 		part.again = o.originalsOf(slices.Compact(files), kept)
 	}
 	return &part, nil
+}
+
+// lacks returns an error if the folder no longer has all images of a cohort's list.
+func (o *Opened) lacks(listed map[string]bool, file string) error {
+	missing := maps.Clone(listed)
+	for image := range o.Len() {
+		delete(missing, o.Path(image))
+	}
+	for _, f := range o.LeftOut {
+		delete(missing, path.Join(o.root, f.File))
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s (data.cohort) is out of date, since the folder no longer has %s of it, such as %s, and a moved file would not be read: %s",
+		file, terminal.Count(len(missing), "image"), slices.Min(slices.Collect(maps.Keys(missing))), renewCohort)
+}
+
+// Whole returns the images and units of the whole folder, given those of a cohort. It returns any others as they are.
+func (o *Opened) Whole(units *Units) (*Opened, *Units) {
+	if o.whole == nil {
+		return o, units
+	}
+	if units.copies != nil {
+		return o.whole, units.whole.WithoutCopies(o.whole)
+	}
+	return o.whole, units.whole
 }
 
 // keepSeries drops the DICOM series of which no file is read, with the files that they pass over.
@@ -153,6 +185,7 @@ func (u *Units) restrictedTo(images []int) *Units {
 		labels[i] = first[unit]
 	}
 	part, grouped := *u, Grouped(labels)
+	part.whole = u
 	part.images = grouped.images
 	part.starts = grouped.starts
 	return &part

@@ -15,6 +15,9 @@ func (g Grouping) CheckNeighbours(o *Opened, units *Units) error {
 	if units.conflict != nil {
 		return units.conflict
 	}
+	if o.outdated != nil {
+		return o.outdated
+	}
 	if o.source != nil {
 		if err := o.source.conflicts(&g, o.split); err != nil {
 			return err

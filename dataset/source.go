@@ -81,6 +81,8 @@ type Opened struct {
 	// whole is the data set of which this is a cohort, or nil, and kept are its images' indices there.
 	whole *Opened
 	kept  []int
+	// outdated says that the cohort's list names images which are gone.
+	outdated error
 }
 
 // originals are a data set's images before its transform, decoded when they are asked for.

@@ -347,7 +347,8 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 	series := s.found.selectDICOM(l)
 	if known.FindPeople {
 		units := undeclaredUnits(l, series)
-		s.found.People = append(survey.People(p.Layout, dir, l, survey.Grouping{Units: units}), peopleInFiles(l, l.Images, units)...)
+		signs := append(survey.People(p.Layout, dir, l, survey.Grouping{Units: units}), peopleInFiles(l, l.Images, units)...)
+		s.found.People = trial{Source{Kind: KindFolder, Folder: dir, Layout: p.Layout, Classes: classes}, l}.tried(signs)
 		if n, example := survey.Copies(layout.Paths(l.Images), units); n > 0 {
 			s.found.People = append(s.found.People, survey.AugmentedCopies(n, example))
 		}
@@ -481,7 +482,7 @@ func (f *Found) aboutEqual() (all problem.Notes) {
 			terminal.Count(n, "pair"), f.Conflicts[0].First, f.Conflicts[0].Second))
 	}
 	if f.Repeated > 0 {
-		all = append(all, problem.Copies.Errorf("%s equal, pixel for pixel, to an earlier one of the same class, such as %s and %s: the privacy promise is for each copy on its own; remove the copies, or make copies one unit with data.units",
+		all = append(all, problem.Copies.Errorf("%s equal, pixel for pixel, to an earlier one of the same class, such as %s and %s: unless they count once (data.copies), the privacy promise is for each copy on its own; remove them, or make them one unit with data.units",
 			terminal.Count(f.Repeated, "image"), f.Copy.First, f.Copy.Second))
 	}
 	return all

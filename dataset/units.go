@@ -8,11 +8,15 @@ import (
 
 // Units groups the images of a data set into the units that a privacy promise
 // protects, for example the images of one patient. Every image belongs to
-// exactly one unit. Units are numbered in the order of their first images, so
+// exactly one unit, unless Select or WithoutCopies has dropped that. Units are numbered in the order of their first images, so
 // that the numbers follow from the grouping alone.
 type Units struct {
 	images []uint32 // unit after unit, each in ascending order
 	starts []uint32 // of each unit in images, and the end of the last
+
+	// copies gives, for each image of a unit that WithoutCopies has dropped, the unit that stands for it.
+	copies map[uint32]int
+	whole  *Units // of the whole folder, if these are a cohort's
 
 	declared bool          // by a Grouping
 	remarks  problem.Notes // what their owner should look at
@@ -69,7 +73,10 @@ func (u *Units) largest() (images int) {
 
 // ofImages is each image's unit.
 func (u *Units) ofImages() []int {
-	of := make([]int, len(u.images))
+	of := make([]int, len(u.images)+len(u.copies))
+	for image, unit := range u.copies {
+		of[image] = unit
+	}
 	for unit := range u.Len() {
 		for _, image := range u.Images(unit) {
 			of[image] = unit

@@ -35,8 +35,9 @@ the synthetic ones, and init downloads it.
 together, such as with --unit-folder. init stops where a setting would reveal a few units, and where
 a run would waste its budget.
 
-If the folder has grown since earlier runs, the config reads only the units that none has charged. They
-are a new cohort of the data domain, with the whole budget.
+If the folder has only grown since earlier runs, the config reads the units that none has charged. They
+are a new cohort of the data domain, with the whole budget and the earlier size, window and classes.
+If earlier units are gone or changed, or few are new, init stops and asks for --cohort.
 
 Beside NAME.yaml it writes NAME.private.png, real images as the run will see them: look at it, and
 do not share it. Where tables or archives do not give the images' exact paths, it lists the files in
@@ -82,7 +83,7 @@ for stopped runs.`,
 	f.registerMethod(cmd)
 	cmd.Flags().BoolVar(&f.Public, "public", false, "declare the images public: anybody may see them")
 	cmd.Flags().StringVar(&cohort, "cohort", "", "the data domain's cohort to read: a number, or all for every unit "+
-		"of the folder in the first (default: a new one if the folder has grown)")
+		"of the folder in the first (default: a new one if the folder has only grown)")
 	cmd.Flags().StringVar(&f.State, "state", "", "the site's state folder, whose ledger has the earlier runs; "+
 		"if it is given, decoded images are cached there for the run (default $XDG_STATE_HOME/dploda)")
 	watchRepeats(cmd)

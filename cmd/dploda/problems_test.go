@@ -44,11 +44,12 @@ func TestDangersStopAHandWrittenConfig(t *testing.T) {
 		flag, ofInit  string
 	}{
 		"people": {
-			name:     func(i int) string { return fmt.Sprintf("secret_patient%d_slice%d", i/8, i) },
+			name:     func(i int) string { return fmt.Sprintf("secret_patient%d_slice%d", i/16*2+i%2, i) },
 			distinct: 80, data: "nominal_size: 80, skip_checks: [noise]",
 			flag: "--unit-pattern", ofInit: "--unit-pattern '*patientUNIT_*'",
 		},
-		"copies": {name: numbered, distinct: 70, data: "nominal_size: 80, skip_checks: [noise]", flag: "--units", ofInit: "--units"},
+		// Each copy has the other class, so that none can count once.
+		"copies": {name: numbered, distinct: 69, data: "nominal_size: 80, skip_checks: [noise]", flag: "--units", ofInit: "--units"},
 		"grouping": {
 			name: func(i int) string {
 				if i < 16 {

@@ -28,7 +28,10 @@ func (r Reader) Units(d config.Data, folder string, train dataset.Dataset) (*dat
 			return nil, ownersError(place, fmt.Errorf("%s: %w", place, err))
 		}
 	}
-	return units, err
+	if err != nil || d.Copies != config.CopiesOnce {
+		return units, err
+	}
+	return units.WithoutCopies(train), nil
 }
 
 // Grouping is how a config groups the images in a folder.

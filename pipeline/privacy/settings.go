@@ -13,6 +13,8 @@ type Settings struct {
 	// RegionKinds are of a run with masks or, if RegionBoxes, with boxes.
 	RegionKinds []string `json:"region_kinds,omitempty"`
 	RegionBoxes bool     `json:"region_boxes,omitempty"`
+	// Cohort is the one of the data domain that the run read. It is 0 for public images, and may be in a stored statement.
+	Cohort int `json:"cohort,omitempty"`
 	// The others are keys of data.transform.
 	Window      string `json:"window,omitempty"`
 	Background  string `json:"background,omitempty"`
@@ -49,6 +51,7 @@ have been chosen by looking at the images and their labels. They have no noise, 
 {{end}}{{with .CropMargins}}    cut off:    {{.}} (percent)
 {{end}}{{with .Resize}}    scaled to:  {{index . 0}}x{{index . 1}}
 {{end}}{{with .Crop}}    cropped to: {{index . 0}}x{{index . 1}}
+{{end}}{{with .Cohort}}    cohort:     {{.}} of the data domain
 {{end}}
 {{if .RegionKinds}}Of the regions only the kinds' names are public. Which images have them, where and in what shape is as private as the pixels.
 

@@ -50,6 +50,9 @@ type Statement struct {
 	// Settings may be nil in a stored statement.
 	Settings *Settings `json:"settings_declared_public,omitempty"`
 
+	// Checks is nil for public images, and for a stored run that did not record them.
+	Checks *Checks `json:"input_checks,omitempty"`
+
 	// Domain is the data domain that the run was charged to, with all its runs.
 	Domain *Domain `json:"domain"`
 	// DataPublic says that the images are declared public, and that report.json
@@ -182,7 +185,7 @@ var (
 		"does not cover look-alikes: the ledger recognises images by equal pixels alone, so a scaled, cropped or re-encoded copy, or another image of the same person, can be given a second budget",
 		"does not cover the settings, such as classes, labels, colour, size and window, which the owner declared public",
 		"compares data sets by their manifests, the owner's private list of each file's exact path, class, unit and split, with a digest of the pixels, labels and regions that are read of it ('dploda inspect data --list'): neighbours differ by the lines of one unit, whether its labels and regions lie in files of its own or in a table or COCO file that units share; it does not cover how a manifest file was made from tables and archives",
-		"does not cover the fact that the images passed the input checks: unless the owner overruled these, no class is empty and the nominal size is roughly right",
+		"does not cover the fact that the images passed the input checks: a run that fails one does not begin, so a finished run proves that none did",
 		"does not cover timing: who watched the machines work saw how long steps took",
 	}
 )

@@ -89,7 +89,7 @@ Besides:
 
 {{range .OtherUses}}- {{.}}
 {{end}}
-` + sitesText + settingsText + `## What the statement covers
+` + sitesText + settingsText + checksText + `## What the statement covers
 
 It covers everything in this folder but the declared settings:
 {{if .Direct}}the classifier{{else}}the adapter, the {{or .Images "images"}}{{end}}, the

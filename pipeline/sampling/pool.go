@@ -1,6 +1,7 @@
 package sampling
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,6 +54,8 @@ type PoolReport struct {
 	Out       string            `json:"out"`
 	Files     []string          `json:"files"` // in Out
 	Statement *privacy.Combined `json:"statement"`
+	// Differences are sentences on the settings in which the runs' images differ.
+	Differences []string `json:"differences,omitempty"`
 }
 
 // Summary formats the report for people.
@@ -64,6 +67,9 @@ func (r *PoolReport) Summary() string {
 			weighed = "by its nominal size, since it released no counts"
 		}
 		fmt.Fprintf(&b, "%s of run %s (%s), weighed %s\n", terminal.Count(s.images(), "image"), s.Run, s.RunID, weighed)
+	}
+	for _, difference := range r.Differences {
+		fmt.Fprintf(&b, "WARNING: %s\n", difference)
 	}
 	for _, name := range r.Files {
 		fmt.Fprintf(&b, "  %s\n", filepath.Join(r.Out, name))
@@ -99,7 +105,7 @@ func SamplePool(ctx context.Context, runs []SharedFiles, opts SampleOptions, obs
 		members = append(members, m)
 		statements = append(statements, m.statement)
 	}
-	report := &PoolReport{Out: opts.Out}
+	report := &PoolReport{Out: opts.Out, Differences: differences(statements)}
 	var err error
 	if report.Statement, err = privacy.Combine(statements); err != nil {
 		return nil, err
@@ -155,6 +161,31 @@ func (m *member) matches(first *member) error {
 		return fmt.Errorf("its masks or boxes are not those of %s: draw from each by itself", first.files.Run)
 	}
 	return nil
+}
+
+// differences names the settings that give the runs' images another meaning. They refuse no pool, since two
+// scanners may need two windows for the same look.
+func differences(statements []*privacy.Statement) (sentences []string) {
+	for _, setting := range []struct {
+		name, effect string
+		of           func(*privacy.Settings) string
+	}{
+		{"windows", "one shade may stand for different values", func(s *privacy.Settings) string { return s.Window }},
+		{"margins cut off", "their images may show different parts", func(s *privacy.Settings) string { return s.CropMargins }},
+		{"backgrounds", "transparent pixels had different colours", func(s *privacy.Settings) string { return s.Background }},
+	} {
+		var values []string
+		for _, s := range statements {
+			if s.Settings != nil {
+				values = append(values, cmp.Or(setting.of(s.Settings), "none"))
+			}
+		}
+		if len(slices.Compact(slices.Clone(values))) > 1 {
+			sentences = append(sentences, fmt.Sprintf("The runs have different %s (%s), so %s. The folders under %s/ have each run's images alone.",
+				setting.name, strings.Join(values, "; "), setting.effect, sharesFolder))
+		}
+	}
+	return sentences
 }
 
 // draw draws a member's images into a folder of its own, or resumes that.

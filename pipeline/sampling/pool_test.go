@@ -29,7 +29,8 @@ func (r *released) asCohort(t *testing.T, number int, classes []string, units ..
 	must(t, err)
 	must(t, r.adapter.Save(filepath.Join(r.share, AdapterFile)))
 	statement := fmt.Appendf(nil, `{"format": 2, "epsilon_granted": 3, "delta": 1e-5, "unit": "image", "nominal_size": 90,
-		"run_id": %q, "domain": {"domain": "d@%d", "runs_of_other_cohorts": [%q]}}`, id(number), number, id(number-1))
+		"run_id": %q, "domain": {"domain": "d@%d", "runs_of_other_cohorts": [%q]},
+		"settings_declared_public": {"window": "0..%[2]d"}}`, id(number), number, id(number-1))
 	must(t, os.WriteFile(filepath.Join(r.share, results.StatementFile), statement, 0o644))
 	if units != nil {
 		report := fmt.Appendf(nil, `{"score": {"by_class": {"classes": [{"units": %d}, {"units": %d}, {"units": %d}]}}}`,
@@ -68,6 +69,12 @@ func TestAPoolWeighsRunsByTheirReleasedCounts(t *testing.T) {
 			if len(files) != c.want[0][class]+c.want[1][class] {
 				t.Errorf("%+v: class %s has %d files", c.opts, name, len(files))
 			}
+		}
+		card, err := os.ReadFile(filepath.Join(r.Out, results.DatasetCardFile))
+		must(t, err)
+		const windows = "different windows (0..2; 0..3)"
+		if !strings.Contains(string(card), "path: "+parquetFile) || !strings.Contains(string(card), windows) || !strings.Contains(r.Summary(), windows) {
+			t.Errorf("%+v: the summary is %s and the card\n%s", c.opts, r.Summary(), card)
 		}
 		var statement privacy.Combined
 		content, err := os.ReadFile(filepath.Join(r.Out, results.StatementFile))

@@ -156,8 +156,34 @@ func (r *PoolReport) join(ctx context.Context, members []*member, obs watch.Obse
 		if err := out.Install(whole...); err != nil {
 			return err
 		}
-		return mergeFolders(staging, r.Out, watch.Quiet{})
+		if err := mergeFolders(staging, r.Out, watch.Quiet{}); err != nil {
+			return err
+		}
+		return r.writeCard(set, members, &s)
 	})
 	r.Files = append(r.Files, results.StatementTextFile)
 	return disk.ExplainFull(err)
+}
+
+// writeCard writes the data set card, without which Hugging Face datasets would also read the runs' own folders.
+func (r *PoolReport) writeCard(set *pooledSet, members []*member, s *results.Sampled) error {
+	card := results.DatasetCard{
+		Run: s.Run, Classes: r.Classes, Label: set.Label, Metadata: set.Metadata, Regions: s.Regions,
+		Notes: slices.Concat(s.Conditions(), r.Differences),
+	}
+	if slices.Contains(s.Formats, FormatParquet) {
+		card.Parquet = parquetFile
+	} else if !slices.Contains(s.Formats, FormatFolder) {
+		return nil
+	}
+	for _, m := range members {
+		if m.drawn != nil {
+			own := m.drawn.Origins()
+			card.Origins.Drawn += own.Drawn
+			card.Origins.Distilled += own.Distilled
+			card.Origins.Public += own.Public
+			card.Public = cmp.Or(card.Public, m.drawn.PublicImages)
+		}
+	}
+	return card.Write(r.Out)
 }

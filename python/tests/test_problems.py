@@ -41,7 +41,9 @@ class TestProblems(Case):
 
     def test_copies(self) -> None:
         images = IMAGES.copy()
-        images[::3] = IMAGES[0]
+        images[3::6] = IMAGES[::6]
+        self.assertIn("copies count once", str(self.synthesizer().preview(images, LABELS).warnings))
+        images[1::6] = IMAGES[::6]  # under another label
         error = self.refused(self.synthesizer(), images, LABELS)
         self.assertEqual(error.checks, ("copies",))
         self.assertRegex(str(error), '(?s)groups=.*skip_checks="copies"')

@@ -128,16 +128,20 @@ var (
 
 // Units.
 var (
-	BadUnits     = kind("the table of units cannot be read, or gives some images no unit or two: correct it or, if they belong to nobody else, make each a unit", "unit_fallback")
-	UnitPattern  = kind("some file names do not match the pattern of the units, which must cover the extension too", "unit_pattern")
-	SplitSeries  = kind("DICOM files of one series are not one unit, so a person is protected less than ε says: group them by a tag such as PatientID, or read some slices of each series", "unit_tag", "slices")
-	Strangers    = kind("one unit seems to hold the images of several people, who then count as one: give each person a name")
-	Copies       = kind("some images are there more than once, pixel for pixel: ε holds for each copy on its own. Remove the copies, and do not oversample")
-	Mislabelled  = kind("some images are there more than once, pixel for pixel, under different labels: correct the labels")
-	ManyUnits    = kind("there are far more units than are declared: declare about how many there are", "nominal_size")
-	NominalIsOff = kind("the declared size is off by more than a factor of two: ε stays right, but steps, noise and advice are for the declared number", "nominal_size")
-	WillBeNoise  = kind("a run will stop, since the noise exceeds what the images can teach: take a larger ε, or skip the check called noise", "epsilon", "skip_checks")
-	UnclearScore = kind("the score cannot use the folder's test images, or a few units would decide whether it does: say on which images it is taken", "score_on")
+	BadUnits        = kind("the table of units cannot be read, or gives some images no unit or two: correct it or, if they belong to nobody else, make each a unit", "unit_fallback")
+	UnitPattern     = kind("some file names do not match the pattern of the units, which must cover the extension too", "unit_pattern")
+	SplitSeries     = kind("DICOM files of one series are not one unit, so a person is protected less than ε says: group them by a tag such as PatientID, or read some slices of each series", "unit_tag", "slices")
+	Strangers       = kind("one unit seems to hold the images of several people, who then count as one: give each person a name")
+	Copies          = kind("some images are there more than once, pixel for pixel: ε holds for each copy on its own. Remove the copies, and do not oversample")
+	CountedOnce     = kind("some images are there more than once, pixel for pixel: such copies count once, so oversampling has no effect")
+	Mislabelled     = kind("some images are there more than once, pixel for pixel, under different labels: correct the labels")
+	ManyUnits       = kind("there are far more units than are declared: declare about how many there are", "nominal_size")
+	NominalIsOff    = kind("the declared size is off by more than a factor of two: ε stays right, but steps, noise and advice are for the declared number", "nominal_size")
+	WillBeNoise     = kind("a run will stop, since the noise exceeds what the images can teach: take a larger ε, or skip the check called noise", "epsilon", "skip_checks")
+	UnclearCohort   = kind("the folder has lost or changed earlier units, or has only a few new ones: say which cohort the run reads", "cohort")
+	SharedImage     = kind("units of two cohorts share an image, such as a test card: remove it, or give one person one name", "ignore")
+	OtherAppearance = kind("the synthetic images would not make one data set with an earlier cohort's: declare its settings", "size", "channels", "window")
+	UnclearScore    = kind("the score cannot use the folder's test images, or a few units would decide whether it does: say on which images it is taken", "score_on")
 )
 
 // Scans and pixels.

@@ -120,3 +120,16 @@ func eachAlone(images []datadir.File) (units []int) {
 	}
 	return units
 }
+
+func TestAClassIsNoMarkOfACopy(t *testing.T) {
+	for names, want := range map[string]int{
+		"black_rot_1 black_rot_2 black_rot_3": 0,
+		"rose rose_rot_1 rose_rot_2":          2,
+		"7_rot90 7_rot180 8_rot90":            1,
+	} {
+		files := strings.Fields(strings.ReplaceAll(names+" ", " ", ".jpg "))
+		if got, _ := Copies(files, []int{0, 1, 2}); got != want {
+			t.Errorf("%s: %d copies, want %d", names, got, want)
+		}
+	}
+}

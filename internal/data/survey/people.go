@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
@@ -31,6 +32,7 @@ func People(y layout.Layout, dir string, l *layout.Listing, g Grouping) problem.
 const (
 	LessThanEpsilon = "and a person in several units is protected less than ε says"
 	CountUnits      = "; data.nominal_size then counts units"
+	ListUnits       = "list each file's person in a table, and name it in data.units" + CountUnits
 )
 
 // divided names two files of one person and two units, given each file's person or "". It is "" if there are none.
@@ -79,8 +81,9 @@ func (g Grouping) peopleInTables(y layout.Layout, dir string, l *layout.Listing)
 		paths[i] = path.Join(l.Root, paths[i])
 	}
 	tables := slices.DeleteFunc(tablesOf(t.ReadableFiles()), func(file string) bool {
-		return y.Reads(file) || !datadir.IsTable(file) && !slices.Contains([]string{".json", ".parquet"}, path.Ext(file))
+		return y.Reads(file) || strings.EqualFold(path.Ext(file), ".xml")
 	})
+	slices.SortStableFunc(tables, func(a, b string) int { return rankAsTable(a) - rankAsTable(b) })
 	specs := []layout.Table{y.Table}
 	for _, file := range tables[:min(len(tables), maxTables)] {
 		specs = append(specs, layout.Table{File: file})
@@ -89,6 +92,9 @@ func (g Grouping) peopleInTables(y layout.Layout, dir string, l *layout.Listing)
 		y.Table = spec
 		rows, err := y.OpenLabels(t)
 		y.Join = nil // they belong to the first
+		if p := g.unreadPeople(t, spec.File, rows, err); p != nil {
+			found = append(found, *p)
+		}
 		if err != nil {
 			continue
 		}
@@ -109,6 +115,43 @@ func (g Grouping) peopleInTables(y layout.Layout, dir string, l *layout.Listing)
 		}
 	}
 	return found
+}
+
+// rankAsTable puts text and JSON files last, so that many of these hide no table.
+func rankAsTable(file string) int {
+	if datadir.IsTable(file) || isSpreadsheet(file) {
+		return 0
+	}
+	return 1
+}
+
+func isSpreadsheet(file string) bool {
+	return slices.Contains([]string{".xls", ".xlsx", ".ods", ".parquet"}, strings.ToLower(path.Ext(file)))
+}
+
+// unreadPeople finds a table that may name people and cannot be read to its end, given the result of opening it.
+// Its first line shows that in any encoding. Nothing shows what a spreadsheet holds that cannot be opened.
+func (g Grouping) unreadPeople(t datadir.Dir, file string, rows *table.Table, err error) *problem.Problem {
+	var columns []string
+	if err == nil {
+		columns = rows.Columns
+		for _, err = range rows.Rows {
+		}
+	} else if !strings.HasSuffix(strings.ToLower(file), ".json") {
+		header, _, _ := strings.Cut(string(head(t, file)), "\n")
+		columns = strings.FieldsFunc(header, func(r rune) bool { return strings.ContainsRune(",;\t|\r", r) })
+	}
+	mayNamePeople := len(columns) > 1 && slices.ContainsFunc(columns, isUnitColumn) || rows == nil && isSpreadsheet(file)
+	if err == nil || file == "" || !mayNamePeople {
+		return nil
+	}
+	return &problem.Problem{
+		Cause:    "a table that may name people cannot be read, " + LessThanEpsilon,
+		Evidence: fmt.Sprintf("%s: %v", file, err),
+		Remedy:   "save it as a sound CSV file in UTF-8 or, if it does not say whose the images are, name it in data.ignore",
+		Settings: problem.Keys("data.ignore"),
+		Minor:    g.Declared,
+	}
 }
 
 // valuesOfImages is each image's value in a column, or "".
@@ -142,13 +185,13 @@ func (g Grouping) peopleInFolders(l *layout.Listing, withRows int) (found proble
 	}
 	for level, more := 1, true; more; level++ {
 		people, candidate, within := make([]string, len(l.Images)), map[string]bool{".": false}, 0
-		var names []string
+		var names, folders []string
 		for i, f := range l.Images {
 			folder := layout.Above(f.Path, level)
 			name := path.Base(folder)
 			if _, seen := candidate[name]; !seen {
 				if candidate[name] = !classes[name] && !layout.IsPart(name) && !collectionName.MatchString(name) && !dayName.MatchString(name); candidate[name] {
-					names = append(names, name)
+					names, folders = append(names, name), append(folders, folder)
 				}
 			}
 			if candidate[name] {
@@ -156,7 +199,7 @@ func (g Grouping) peopleInFolders(l *layout.Listing, withRows int) (found proble
 			}
 		}
 		more = len(candidate) > 1
-		likely := level == withRows || ArePeople(names, within) || !g.Declared && haveLongNumbers(names)
+		likely := level == withRows || !areDates(folders) && (ArePeople(names, within) || !g.Declared && haveLongNumbers(names))
 		if example := g.divided(l, people); example != "" && likely && len(names) > 1 && 2*within > len(people) {
 			found = problem.List{{
 				Cause:    "the folders suggest people or objects with several images each, " + LessThanEpsilon,

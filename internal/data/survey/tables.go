@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"maps"
@@ -77,7 +78,7 @@ func proposeTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 		one, note := s.try(file)
 		if one != nil {
 			sensible = append(sensible, one)
-		} else if datadir.IsTable(file) || p.Layout.Table != (layout.Table{}) && !datadir.IsBoilerplate(file) {
+		} else if datadir.IsTable(file) || (p.Layout.Table != (layout.Table{}) || s.isTableInCodePage(file, note)) && !datadir.IsBoilerplate(file) {
 			notes = append(notes, note)
 		}
 	}
@@ -117,6 +118,13 @@ func proposeTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 	}
 	s.settle(p)
 	return true, nil
+}
+
+// isTableInCodePage reports whether a text file that could not be read, as a note says, seems to list images.
+func (s tableSurvey) isTableInCodePage(file, note string) bool {
+	return strings.HasSuffix(note, table.NotText) && slices.ContainsFunc(sample(layout.Paths(s.images), 100), func(image string) bool {
+		return bytes.Contains(head(s.Dir, file), []byte(layout.Stem(path.Base(image))))
+	})
 }
 
 // adviceOnTables names the flags that the owner has not given yet.

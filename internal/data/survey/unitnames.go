@@ -16,8 +16,9 @@ import (
 
 // UnitsInNames proposes a unit pattern where the names of files suggest that a person lies in several of the
 // files' present units.
-func UnitsInNames(images []datadir.File, present []int) problem.List {
+func UnitsInNames(files []datadir.File, present []int) problem.List {
 	const samples = 5 // an odd file should not decide which patterns are tried
+	images := withoutDates(files)
 	var tried []string
 	for i := range min(samples, len(images)) {
 		for _, pattern := range unitPatternsOf(images[i*len(images)/min(samples, len(images))].Path) {
@@ -25,8 +26,8 @@ func UnitsInNames(images []datadir.File, present []int) problem.List {
 				continue
 			}
 			tried = append(tried, pattern)
-			if units, example := groupsOf(images, present, pattern); len(units) > 0 {
-				return problem.List{proposePattern(pattern, units, example)}
+			if units, pair := groupsOf(images, present, pattern); len(units) > 0 {
+				return problem.List{proposePattern(pattern, units, files[pair[0]].Path+" and "+files[pair[1]].Path)}
 			}
 		}
 	}
@@ -41,7 +42,7 @@ func proposePattern(pattern string, units map[string]int, example string) proble
 	}
 	if merged := MergedUnit(units); merged != "" {
 		p.Evidence += fmt.Sprintf("; a pattern would make one person of the %d files with %s", units[merged], merged)
-		p.Remedy = "the names have several forms, so list each file's person in a table, and name it in data.units" + CountUnits
+		p.Remedy = "the names have several forms, so " + ListUnits
 		p.Settings = problem.Keys("data.units")
 		return p
 	}
@@ -77,18 +78,19 @@ func unitPatternsOf(file string) (patterns []string) {
 	return patterns
 }
 
-// groupsOf counts the files of each unit that a pattern makes, and names two of one. It returns none unless
+// groupsOf counts the files of each unit that a pattern makes, and finds two of one. It returns none unless
 // most names match and the units are plausible: neither single images, nor days, nor the classes.
-func groupsOf(images []datadir.File, present []int, pattern string) (units map[string]int, example string) {
+func groupsOf(images []datadir.File, present []int, pattern string) (units map[string]int, pair []int) {
 	p, err := layout.ParseUnitPattern(pattern)
 	if err != nil {
-		return nil, ""
+		return nil, nil
 	}
 	type group struct {
 		unit  string
 		class int
 	}
 	names, classes, first, matched := map[string]int{}, map[int]bool{}, map[group]int{}, 0
+	named := strings.Trim(strings.Replace(pattern, "UNIT", "", 1), "*-_ ") != ""
 	for i, f := range images {
 		g := group{p.Match(f.Path), f.Class}
 		if g.unit == "" || dateInName.MatchString(g.unit) || onlyAPart.MatchString(g.unit) {
@@ -96,19 +98,20 @@ func groupsOf(images []datadir.File, present []int, pattern string) (units map[s
 		}
 		matched++
 		names[g.unit]++
-		classes[g.class] = true
+		if classes[g.class] = true; named { // a bare number may begin anew in each class, but patient7 is one person
+			g.class = 0
+		}
 		if other, ok := first[g]; !ok {
 			first[g] = i
-		} else if example == "" && present[other] != present[i] {
-			example = images[other].Path + " and " + f.Path
+		} else if pair == nil && present[other] != present[i] {
+			pair = []int{other, i}
 		}
 	}
-	named := strings.Trim(strings.Replace(pattern, "UNIT", "", 1), "*-_ ") != ""
 	byChance := 10*len(first) > 9*matched // short random ids collide now and then
-	if example == "" || 2*matched < len(images) || len(names) < 2 || !named && (byChance || namesClasses(names, len(classes))) {
-		return nil, ""
+	if pair == nil || 2*matched < len(images) || len(names) < 2 || !named && (byChance || namesClasses(names, len(classes))) {
+		return nil, nil
 	}
-	return names, example
+	return names, pair
 }
 
 // namesClasses reports whether units, with so many files each, are rather the classes' prefixes: no more than the

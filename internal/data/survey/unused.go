@@ -198,39 +198,3 @@ func inventory(files []datadir.File) string {
 }
 
 var lastEnding = regexp.MustCompile(`(\.[a-z]+\.gz|\.[^./]*)$`)
-
-// Copies counts the files whose names show them to be versions of a photograph in another unit, and names one pair.
-func Copies(images []string, units []int) (n int, example string) {
-	const mostVersions = 100 // more are unrelated files with a common name, as img_UUID.png
-	versions := map[string][]int{}
-	original := func(at string) string {
-		return path.Join(path.Dir(at), copyMark.ReplaceAllString(layout.Stem(path.Base(at)), ""))
-	}
-	marked := func(i int) bool { return copyMark.MatchString(layout.Stem(path.Base(images[i]))) }
-	var originals []string
-	for i, at := range images {
-		originals = append(originals, original(at))
-		versions[originals[i]] = append(versions[originals[i]], i)
-	}
-	for i, name := range originals {
-		first := versions[name][0]
-		if units[i] != units[first] && len(versions[name]) <= mostVersions && (marked(i) || marked(first)) {
-			n++
-			example = cmp.Or(example, images[first]+" and "+images[i])
-		}
-	}
-	return n, example
-}
-
-// AugmentedCopies describes what Copies has found.
-func AugmentedCopies(n int, example string) problem.Problem {
-	return problem.Problem{
-		Cause:    "files are called like an augmented copy of another, and ε holds for each copy on its own",
-		Evidence: fmt.Sprintf("%s, such as %s", terminal.Count(n, "image"), example),
-		Remedy:   "remove the copies, or make them one unit with data.units",
-		Settings: problem.Keys("data.units"),
-	}
-}
-
-// copyMark is what Roboflow, Augmentor, file managers and people's scripts add to a name.
-var copyMark = regexp.MustCompile(`(?i)\.rf\.[0-9a-f]{32}$|_[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$|^(aug|augmented|copy of)[-_ ](\d+_)?|([-_ .]+(aug|augmented|copy|kopie|[hv]?flip(ped)?(_?(lr|ud|[hv]))?|mirror(ed)?|rot|rotated?|blur(red)?|noisy?|zoom(ed)?|bright(ness)?)[-_ (]*\d*\)?)+$`)

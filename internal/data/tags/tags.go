@@ -81,15 +81,16 @@ func (s *Store) path(version [16]byte) string {
 }
 
 // Prepare stores the tags, in ascending order, of a version that is about to be
-// attached to a domain; they are durable when Prepare returns.
-func (s *Store) Prepare(version [16]byte, sorted []Tag) error {
+// attached to a domain; they are durable when Prepare returns. settings is a text on the
+// version's run, for PeekSettings. It lies in the same file, and so reaches every replica.
+func (s *Store) Prepare(version [16]byte, sorted []Tag, settings []byte) error {
 	if err := disk.MakePrivate(filepath.Join(s.stateDir, folder)); err != nil {
 		return err
 	}
 	if err := disk.SyncFolder(s.stateDir); err != nil {
 		return err
 	}
-	return checkpoint.WriteFile(s.path(version)+pending, encode(s.key, version, sorted))
+	return checkpoint.WriteFile(s.path(version)+pending, encode(s.key, version, sorted, settings))
 }
 
 // Confirm says that the ledger holds the prepared version: from now on a ledger
@@ -195,16 +196,16 @@ func Share(a, b []Tag) bool {
 const block = 64 << 10
 
 // encode writes the magic, the version, the number of tags in eight bytes, the
-// tags, zeros up to whole blocks, and a keyed checksum of all that.
-func encode(key []byte, version [16]byte, sorted []Tag) []byte {
-	b := make([]byte, 0, (frame+Size*len(sorted)+block-1)/block*block)
+// tags, the settings, zeros up to whole blocks, and a keyed checksum of all that.
+func encode(key []byte, version [16]byte, sorted []Tag, settings []byte) []byte {
+	b := make([]byte, 0, (frame+Size*len(sorted)+len(settings)+block-1)/block*block)
 	b = append(b, magic...)
 	b = append(b, version[:]...)
 	b = binary.BigEndian.AppendUint64(b, uint64(len(sorted)))
 	for _, t := range sorted {
 		b = append(b, t[:]...)
 	}
-	b = b[:cap(b)-sha256.Size]
+	b = append(b, settings...)[:cap(b)-sha256.Size]
 	return append(b, checksum(key, b)...)
 }
 

@@ -24,7 +24,7 @@ func small(bytes ...byte) (sorted []Tag) {
 // write attaches a version, as a process does that does not end meanwhile.
 func write(t *testing.T, s *Store, version [16]byte, sorted []Tag) {
 	t.Helper()
-	if err := s.Prepare(version, sorted); err != nil {
+	if err := s.Prepare(version, sorted, nil); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Confirm(version); err != nil {
@@ -98,7 +98,7 @@ func TestDamageIsRefused(t *testing.T) {
 	}
 	refuse("another version's", other)
 	refuse("longer", append(bytes.Clone(whole), 0))
-	refuse("made under another key", encode(make([]byte, 32), a, small(1, 2, 3)))
+	refuse("made under another key", encode(make([]byte, 32), a, small(1, 2, 3), nil))
 	if err := os.Remove(s.path(a)); err != nil {
 		t.Fatal(err)
 	}
@@ -151,7 +151,7 @@ func TestPreparedTags(t *testing.T) {
 		t.Fatal(err)
 	}
 	version, want := [16]byte{9}, small(3, 1)
-	if err := s.Prepare(version, want); err != nil {
+	if err := s.Prepare(version, want, nil); err != nil {
 		t.Fatal(err)
 	}
 	if path, err := Unknown(dir, nil); path != "" || err != nil {
@@ -170,7 +170,7 @@ func TestPreparedTags(t *testing.T) {
 
 func FuzzDecode(f *testing.F) {
 	key, version := bytes.Repeat([]byte{1}, 32), [16]byte{5}
-	whole := encode(key, version, small(1, 2, 2))
+	whole := encode(key, version, small(1, 2, 2), []byte("settings"))
 	f.Add(whole[:len(whole)-32])
 	f.Fuzz(func(t *testing.T, body []byte) {
 		b := append(bytes.Clone(body), checksum(key, body)...) // else no mutation would pass it
@@ -178,7 +178,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if again, err := decode(key, version, encode(key, version, sorted)); err != nil || !slices.Equal(sorted, again) {
+		if again, err := decode(key, version, encode(key, version, sorted, nil)); err != nil || !slices.Equal(sorted, again) {
 			t.Fatalf("tags that were read and written again are others: %v", err)
 		}
 	})
@@ -187,7 +187,7 @@ func FuzzDecode(f *testing.F) {
 // Who sees how long a file is, as on the network between coordinators, does not learn whether
 // one image more is in it.
 func TestLengthsTellNoCount(t *testing.T) {
-	length := func(tags int) int { return len(encode(make([]byte, 32), [16]byte{}, make([]Tag, tags))) }
+	length := func(tags int) int { return len(encode(make([]byte, 32), [16]byte{}, make([]Tag, tags), nil)) }
 	for _, images := range []int{0, 1, 300, 4000} {
 		if length(images) != block || length(images+4096) != 2*block {
 			t.Errorf("the tags of %d images take %d bytes, of 4,096 more %d", images, length(images), length(images+4096))

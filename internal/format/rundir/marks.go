@@ -52,6 +52,9 @@ type Identity struct {
 	// PostProcessOnWorkers says that the workers compute the guide's pilot. Otherwise every coordinator does, on its
 	// processor, since other sites or the coordinators of the release that began the run must find the same bytes.
 	PostProcessOnWorkers bool `json:"post_process_on_workers,omitempty"`
+	// Checks are those that the images had to pass when the run began; the config may name others since.
+	// They are nil for public images, and in a stored run.
+	Checks []string `json:"checks,omitzero"`
 }
 
 // Timings are the stages' wall times; a resumed stage's parts add up.

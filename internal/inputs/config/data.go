@@ -112,10 +112,14 @@ type Data struct {
 	// SOPInstanceUID.
 	UnitTag string `yaml:"unit_tag,omitempty"`
 	// UnitPattern says where a file's name holds its unit, with * for anything: UNIT_slice* reads
-	// patient001 from patient001_slice003.png.
+	// patient001 from patient001_slice003.png. The parts of several UNITs make one name.
 	UnitPattern string `yaml:"unit_pattern,omitempty"`
 	// UnitArray names the numpy array, such as patient_id, that holds the unit of each training image.
 	UnitArray string `yaml:"unit_array,omitempty"`
+
+	// Copies may be once, which init writes: units that are equal in all that a run reads of them then count as one.
+	// Without it each is a unit with its own ε.
+	Copies string `yaml:"copies,omitempty"`
 
 	// NominalSize is the declared number of private images or, if they are grouped, of units. It sets the sampling rate
 	// and is published, so give a rough figure and not the exact count.
@@ -217,6 +221,9 @@ const (
 	LinksFollow   = "follow"
 )
 
+// CopiesOnce is the value of data.copies.
+const CopiesOnce = "once"
+
 // ManifestEnding ends the name of a manifest. Readers of data folders skip such files.
 const ManifestEnding = ".manifest.private.csv"
 
@@ -290,6 +297,9 @@ func (d *Data) check(c *checker) {
 	d.checkAttributes(c)
 	d.checkAnnotations(c)
 	d.checkSkipped(c)
+	if d.Copies != "" {
+		c.oneOf("data.copies", d.Copies, CopiesOnce)
+	}
 	if !d.Drawn() {
 		d.checkFiles(c)
 		return
@@ -373,7 +383,7 @@ func (d *Data) checkLayout(c *checker) {
 	const alone = "takes the place of the other keys that declare units: give one of them"
 	if p := d.UnitPattern; p != "" {
 		c.require("data.unit_pattern", files, "is for kind folder, not %s", d.Kind)
-		c.require("data.unit_pattern", strings.Count(p, "UNIT") == 1, "must hold UNIT once, as in UNIT_slice*, unlike %q", p)
+		c.require("data.unit_pattern", strings.Contains(p, "UNIT"), "must hold UNIT, as in UNIT_slice*, unlike %q", p)
 		c.require("data.unit_pattern", d.UnitSources() == 1, alone)
 	}
 	if d.UnitArray != "" {

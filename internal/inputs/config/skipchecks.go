@@ -1,5 +1,7 @@
 package config
 
+import "slices"
+
 // The values of data.skip_checks.
 const (
 	CheckBlank       = "blank"
@@ -15,9 +17,22 @@ const (
 	CheckNoise       = "noise"
 )
 
+var allChecks = []string{CheckBlank, CheckNominalSize, CheckEmptyClass, CheckUnitNames, CheckMasks, CheckScouts,
+	CheckGrouping, CheckPeople, CheckCopies, CheckDelta, CheckNoise}
+
 func (d *Data) checkSkipped(c *checker) {
 	for _, name := range d.SkipChecks {
-		c.oneOf("data.skip_checks", name, CheckBlank, CheckNominalSize, CheckEmptyClass, CheckUnitNames, CheckMasks, CheckScouts,
-			CheckGrouping, CheckPeople, CheckCopies, CheckDelta, CheckNoise)
+		c.oneOf("data.skip_checks", name, allChecks...)
 	}
+}
+
+// EnforcedChecks lists the checks that refuse a new run on the data. The others only warn. A cohort inherits
+// its classes, so it may lack one.
+func (d *Data) EnforcedChecks() []string {
+	if d.Public {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(allChecks), func(name string) bool {
+		return slices.Contains(d.SkipChecks, name) || name == CheckEmptyClass && d.Cohort != ""
+	})
 }

@@ -30,6 +30,7 @@ type Run struct {
 	ID       ledger.RunID
 	Ledger   ledger.View
 	TestMode bool
+	Checks   []string // as rundir.Identity has them
 }
 
 // New holds what is known before anything is judged.
@@ -147,6 +148,9 @@ func (r *Run) WriteStatement(g *sampler.Generator, retaken []string) (*privacy.S
 		s.Base.Autoencoder = &privacy.StatementAutoencoder{SHA256: a.Hash, PublicData: a.TrainedOn()}
 	}
 	s.Settings = r.declaredPublic()
+	if r.Checks != nil {
+		s.Checks = privacy.NewChecks(r.Checks)
+	}
 	s.UnitRule = r.Spec.Data.UnitRule()
 	s.EarlierAdapters = r.Base.Traits.PrivateRuns()
 	if r.Spec.Partial() {
@@ -184,6 +188,9 @@ func (r *Run) declaredPublic() *privacy.Settings {
 	s := &privacy.Settings{
 		ClassNames: r.Classes, Channels: image[0], Height: image[1], Width: image[2], RegionKinds: r.Regions.Kinds, RegionBoxes: r.Regions.Boxes,
 		Window: string(t.Window), Background: t.Background, Resize: t.Resize, Crop: t.Crop, CropMargins: string(t.CropMargins),
+	}
+	if !r.Spec.Data.Public {
+		_, s.Cohort = domain.SplitCohort(r.Spec.Privacy.Domain)
 	}
 	for _, c := range r.Spec.JointData().Attributes {
 		l := privacy.Label{Name: c.Name, Kind: string(c.Kind), Values: c.Values, Separator: c.Separator, None: c.None}

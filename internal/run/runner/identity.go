@@ -57,6 +57,7 @@ func draftIdentity(resolved *runplan.Plan, data *rundata.Data) *rundir.Identity 
 		Kinds:           slices.Sorted(slices.Values(resolved.Spec.Workers.Kinds)),
 		Contributions:   task.Version,
 		Headroom:        true,
+		Checks:          resolved.Spec.Data.EnforcedChecks(),
 		UnitCoins:       resolved.Spec.Guide != nil || resolved.Spec.Direct.IsGuide(),
 
 		PostProcessOnWorkers: resolved.Spec.Sites == nil,

@@ -253,7 +253,7 @@ var writers = map[string]func(t testing.TB, dir string) written{
 	"image tags": func(t testing.TB, dir string) written {
 		s, err := tags.Open(dir, 0)
 		must(t, err)
-		must(t, s.Prepare([16]byte{1}, []tags.Tag{{2}, {3}}))
+		must(t, s.Prepare([16]byte{1}, []tags.Tag{{2}, {3}}, nil))
 		must(t, s.Confirm([16]byte{1}))
 		return written{filepath.Join(dir, "domains", "01"+strings.Repeat("00", 15)+".tags"), "image-tags",
 			"the keyed tags of one version of a data domain's images, private to the site", nil, nil}

@@ -107,6 +107,7 @@ func ledgerIdentity(p *prepared) (coordinator.RunIdentity, error) {
 		Phases:     p.Mechanisms,
 		Roster:     p.roster,
 		Declared:   int64(p.Spec.Data.NominalSize),
+		Settings:   p.Spec.Data.Appearance(p.Base.Traits.Image).Encode(),
 		Tags:       func(key []byte) ([]tags.Tag, error) { return dataset.Tags(key, p.allImages()...) },
 		Likenesses: func(key []byte) ([]tags.Tag, error) { return dataset.Likenesses(key, p.allImages()...) },
 		UnitNames:  func() ([]string, error) { return inputs.UnitNames(p.Spec.Data, p.opts.Data, p.allImages()...) },

@@ -37,7 +37,7 @@ func writeReport(ctx context.Context, p *prepared, d *dispatcher, s *samples, e 
 	if err != nil {
 		return nil, err
 	}
-	out := &report.Run{Plan: planOf(p, s), Folder: p.folder, ID: p.runID(), Ledger: view, TestMode: p.testMode()}
+	out := &report.Run{Plan: planOf(p, s), Folder: p.folder, ID: p.runID(), Ledger: view, TestMode: p.testMode(), Checks: p.identity.Checks}
 	rep := out.New(p.dev.Kind())
 	outcome := phase.Outcome{Test: p.test, Folder: p.folder, Device: p.dev}
 	if s != nil {

@@ -15,9 +15,15 @@ import (
 var ErrTagsElsewhere = errors.New("this machine does not have the tags of the data domain's images: " +
 	"give the command on a coordinator's machine, or name the ledger's folder with --state")
 
+// Version is what a state folder keeps of the data that one run has read.
+type Version struct {
+	Tags     []tags.Tag
+	Settings []byte // empty for a stored run that kept none
+}
+
 // ReadTags returns the key and the tags of some versions of data, from the state folder or, if that
 // is "", from whichever ledger on this machine has them. It writes nothing.
-func ReadTags(state string, versions []ledger.VersionID) ([]byte, map[ledger.VersionID][]tags.Tag, error) {
+func ReadTags(state string, versions []ledger.VersionID) ([]byte, map[ledger.VersionID]Version, error) {
 	folders := []string{state}
 	if state == "" {
 		folders = Others{}.folders()
@@ -31,11 +37,13 @@ func ReadTags(state string, versions []ledger.VersionID) ([]byte, map[ledger.Ver
 		if err != nil {
 			return nil, nil, err
 		}
-		all := map[ledger.VersionID][]tags.Tag{}
+		all := map[ledger.VersionID]Version{}
 		for _, v := range versions {
-			if all[v], err = store.Peek(v); err != nil {
+			known, settings, err := store.PeekSettings(v)
+			if err != nil {
 				return nil, nil, err
 			}
+			all[v] = Version{known, settings}
 		}
 		return store.Key(), all, nil
 	}

@@ -1,7 +1,6 @@
 package rundata
 
 import (
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -62,7 +61,7 @@ func (d *Data) ParallelCopies(p *runplan.Plan) int {
 // CheckDisjoint checks the premise of parallel composition, and counts the test images that have a copy among the
 // training images. Images in arrays have no names, so an array that is read for both shows only by its pixels.
 func CheckDisjoint(test, train dataset.Dataset) (int, error) {
-	n := countAmong(hashesOf(test), hashesOf(train))
+	n := dataset.CountAmong(test, train)
 	if n > 0 && (n >= min(test.Len(), train.Len()) || countAmong(pathsOf(test), pathsOf(train)) > 0) { // as after a manifest was edited
 		return n, errors.New("score.parallel needs test images that are not trained on, and the same files are read " +
 			"for both: keep each in one split, or replace score.test_images by score.held_out")
@@ -91,13 +90,6 @@ func pathsOf(d dataset.Dataset) (paths []string) {
 		}
 	}
 	return paths
-}
-
-func hashesOf(d dataset.Dataset) (hashes [][sha256.Size]byte) {
-	for i := range d.Len() {
-		hashes = append(hashes, sha256.Sum256(d.Image(i)))
-	}
-	return hashes
 }
 
 func (s Source) testImagesOfTrainedUnits(d *Data) (int, error) {

@@ -1,97 +1,117 @@
 package cohort
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/tags"
+	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/run/statedir"
 )
 
-// register is what the state folder knows of a domain's cohorts.
-type register struct {
-	cohorts map[tags.Tag][]int // of each image and each unit's name
-	named   map[tags.Tag]bool  // for each image, whether some run that read it had units with names
+// record is what the state folder knows of an image, or of a unit's name.
+type record struct {
+	cohorts []int
+	isName  bool
+	named   bool // some run that read it had units with names
 }
 
-func newRegister(cohorts []ledger.DomainView, stored map[ledger.VersionID][]tags.Tag) register {
-	r := register{map[tags.Tag][]int{}, map[tags.Tag]bool{}}
+// register holds the records of a domain's cohorts.
+type register map[tags.Tag]record
+
+func newRegister(cohorts []ledger.DomainView, stored map[ledger.VersionID]statedir.Version) register {
+	all := register{}
 	for _, d := range cohorts {
 		_, number := domain.SplitCohort(d.Register.Domain)
 		for _, version := range d.Versions {
-			all := stored[version]
-			for _, tag := range all {
-				if !slices.Contains(r.cohorts[tag], number) {
-					r.cohorts[tag] = append(r.cohorts[tag], number)
+			known := stored[version].Tags
+			images := len(tags.Images(known))
+			for i, tag := range known {
+				r := all[tag]
+				if !slices.Contains(r.cohorts, number) {
+					r.cohorts = append(r.cohorts, number)
 				}
-			}
-			images := tags.Images(all)
-			for _, tag := range images {
-				r.named[tag] = r.named[tag] || len(images) < len(all)
+				all[tag] = record{r.cohorts, i >= images, r.named || images < len(known)}
 			}
 		}
 	}
-	return r
+	return all
 }
 
-// unit is one of a folder's units. Its cohorts follow from its own name and images alone.
+// hasOther reports whether some of the cohorts is not the one with a number.
+func hasOther(cohorts []int, number int) bool {
+	return slices.ContainsFunc(cohorts, func(other int) bool { return other != number })
+}
+
+// image is one of a folder's images.
+type image struct {
+	in    *dataset.Opened
+	split dataset.Split
+	index int
+	known []tags.Tag // those of its likenesses that a run has left
+	isNew bool       // no run has read it, and it is not blank
+}
+
+func (i image) path() string { return i.in.Path(i.index) }
+
+// unit is one of a folder's units.
 type unit struct {
-	images  dataset.Cohort
-	cohorts []int
+	images  []image
+	byName  []int // the cohorts that know its name
+	cohorts []int // those, and the ones that know an image of it
 }
 
 // mayJoin reports whether the unit belongs to no other cohort.
-func (u *unit) mayJoin(number int) bool {
-	return !slices.ContainsFunc(u.cohorts, func(other int) bool { return other != number })
-}
+func (u *unit) mayJoin(number int) bool { return !hasOther(u.cohorts, number) }
 
-func (u *unit) trains() bool { return u.images[dataset.Train] != nil }
+func (u *unit) trains() bool { return u.images[0].split == dataset.Train }
 
 // census holds a folder's units against a register.
 type census struct {
+	known register
+	gone  register // what the folder no longer has
 	units []*unit
 	named map[string]*unit // a name may occur in both splits
-	// gone is register.named without the images that the folder still has.
-	gone map[tags.Tag]bool
-	// renamed says that some image of a run with names now has a unit whose name no run knew.
-	renamed bool
-}
-
-// mayHideUnits reports whether an earlier image is gone whose unit no name would tell if it came back.
-func (c *census) mayHideUnits() bool {
-	for _, named := range c.gone {
-		if !named || c.renamed {
-			return true
-		}
-	}
-	return false
+	// holders are the units that have each known image.
+	holders map[tags.Tag][]*unit
 }
 
 func takeCensus(r Request, key []byte, known register) (*census, error) {
-	c := &census{named: map[string]*unit{}, gone: maps.Clone(known.named)}
-	g, err := inputs.Grouping(r.Data, r.Folder)
+	c := &census{known: known, gone: maps.Clone(known), named: map[string]*unit{}, holders: map[tags.Tag][]*unit{}}
+	// The run's own transform is not settled yet. This one fits every image, and the tags do not depend on it.
+	data := r.Data
+	data.Transform = config.Transform{
+		Window: config.WindowMinMax, Background: dataset.White, Channels: dataset.Grey, Resize: []int{thumbnailSide, thumbnailSide},
+	}
+	data.Annotations = nil
+	g, err := inputs.Grouping(data, r.Folder)
 	if err != nil {
 		return nil, err
 	}
-	train, err := r.Reader.Train(r.Data, r.Folder)
+	train, err := r.Reader.Train(data, r.Folder)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.add(train.(*dataset.Opened), dataset.Train, g, key, known); err != nil {
+	if err := c.add(train.(*dataset.Opened), dataset.Train, g, key); err != nil {
 		return nil, err
 	}
 	// A run that needs test images is told what is wrong with them.
-	if test, err := r.Reader.Test(r.Data, r.Folder); err == nil {
-		_ = c.add(test.(*dataset.Opened), dataset.Test, g, key, known)
+	if test, err := r.Reader.Test(data, r.Folder); err == nil {
+		_ = c.add(test.(*dataset.Opened), dataset.Test, g, key)
 	}
 	return c, nil
 }
 
-// add enters the units of a split, and strikes its images off those that are gone.
-func (c *census) add(o *dataset.Opened, split dataset.Split, g dataset.Grouping, key []byte, known register) error {
+// add enters the units of a split, and strikes their names and images off those that are gone.
+func (c *census) add(o *dataset.Opened, split dataset.Split, g dataset.Grouping, key []byte) error {
 	units, err := g.Of(o)
 	if err != nil {
 		return err
@@ -105,76 +125,161 @@ func (c *census) add(o *dataset.Opened, split dataset.Split, g dataset.Grouping,
 		return err
 	}
 	for i := range units.Len() {
-		name := names[units.Images(i)[0]]
-		u := c.named[name]
-		if u == nil {
-			u = &unit{images: dataset.Cohort{}}
-			c.units = append(c.units, u)
-		}
-		var byName []int
-		if name != "" {
-			c.named[name] = u
-			byName = known.cohorts[tags.OfName(key, name)]
-		}
-		u.cohorts = append(u.cohorts, byName...)
-		for _, image := range units.Images(i) {
-			u.images[split] = append(u.images[split], o.Path(int(image)))
-			delete(c.gone, tagged[image].Stored)
-			for _, tag := range tagged[image].Likenesses {
-				u.cohorts = append(u.cohorts, known.cohorts[tag]...)
-				c.renamed = c.renamed || known.named[tag] && byName == nil
+		u := c.unitCalled(names[units.Images(i)[0]], key)
+		for _, index := range units.Images(i) {
+			own := image{in: o, split: split, index: int(index)}
+			delete(c.gone, tagged[index].Stored)
+			for _, tag := range tagged[index].Likenesses {
+				r, ok := c.known[tag]
+				if !ok {
+					continue
+				}
 				delete(c.gone, tag)
+				own.known = append(own.known, tag)
+				u.cohorts = append(u.cohorts, r.cohorts...)
+				if !slices.Contains(c.holders[tag], u) {
+					c.holders[tag] = append(c.holders[tag], u)
+				}
 			}
+			own.isNew = own.known == nil && tagged[index].Likenesses != nil
+			u.images = append(u.images, own)
 		}
 		u.cohorts = slices.Compact(slices.Sorted(slices.Values(u.cohorts)))
 	}
 	return nil
 }
 
+// unitCalled returns the unit with a name, or a new one for "".
+func (c *census) unitCalled(name string, key []byte) *unit {
+	if u := c.named[name]; u != nil {
+		return u
+	}
+	u := new(unit)
+	c.units = append(c.units, u)
+	if name != "" {
+		tag := tags.OfName(key, name)
+		delete(c.gone, tag)
+		c.named[name] = u
+		u.byName = c.known[tag].cohorts
+		u.cohorts = slices.Clone(u.byName)
+	}
+	return u
+}
+
+// refuseSharedImages refuses a folder in which another cohort's image would keep a stranger out of a cohort.
+// An image tells whose a unit is only if the unit's name does not, and no other unit has that image.
+func (c *census) refuseSharedImages(number int) error {
+	strangers, example := 0, ""
+	for _, u := range c.units {
+		if u.mayJoin(number) || hasOther(u.byName, number) {
+			continue
+		}
+		first, recognised := "", !slices.ContainsFunc(u.images, func(i image) bool { return i.isNew }) // as a mere copy
+		for _, i := range u.images {
+			for _, tag := range i.known {
+				if hasOther(c.known[tag].cohorts, number) {
+					first = cmp.Or(first, i.path())
+					recognised = recognised || len(c.holders[tag]) == 1
+				}
+			}
+		}
+		if u.byName != nil || !recognised {
+			strangers++
+			example = cmp.Or(example, first)
+		}
+	}
+	if strangers == 0 {
+		return nil
+	}
+	return problem.SharedImage.Errorf("an image that another cohort has read for another unit also lies in %s of cohort %d, such as %s. "+
+		"If it is nobody's, as a test card is, remove it or name it with --ignore. If the units are one person, give them the earlier name",
+		terminal.Count(strangers, "unit"), number, example)
+}
+
+// doubts returns the signs that the units of the next cohort may be earlier ones.
+func (c *census) doubts(next int, noun string) (all []string) {
+	images, names := 0, 0
+	for _, r := range c.gone {
+		switch {
+		case !hasOther(r.cohorts, next):
+		case r.isName:
+			names++
+		default:
+			images++
+		}
+	}
+	if images > 0 {
+		all = append(all, "gone or changed since earlier runs: "+terminal.Count(images, "image"))
+	}
+	if names > 0 {
+		all = append(all, "gone or renamed since earlier runs: "+terminal.Count(names, noun))
+	}
+	renamed, example := 0, ""
+	var earlier, fresh []image
+	for _, u := range c.units {
+		if u.mayJoin(next) {
+			fresh = append(fresh, u.images...)
+			continue
+		}
+		earlier = append(earlier, u.images...)
+		wasNamed := func(tag tags.Tag) bool { return c.known[tag].named }
+		at := slices.IndexFunc(u.images, func(i image) bool { return slices.ContainsFunc(i.known, wasNamed) })
+		if at >= 0 && u.byName == nil && len(c.named) > 0 {
+			renamed++
+			example = cmp.Or(example, u.images[at].path())
+		}
+	}
+	if renamed > 0 {
+		all = append(all, fmt.Sprintf("taken for earlier ones under a new name, by an image such as %s: %s", example, terminal.Count(renamed, noun)))
+	}
+	if alike := aboutLookAlikes(fresh, earlier); alike != "" {
+		all = append(all, alike)
+	}
+	return all
+}
+
+// countIf counts some of the units that have training images.
+func (c *census) countIf(is func(*unit) bool) (n int) {
+	for _, u := range c.units {
+		if u.trains() && is(u) {
+			n++
+		}
+	}
+	return n
+}
+
 // training returns the number of units with training images.
-func (c *census) training() (n int) {
-	for _, u := range c.units {
-		if u.trains() {
-			n++
-		}
-	}
-	return n
+func (c *census) training() int { return c.countIf(func(*unit) bool { return true }) }
+
+// unread returns how many of these belong to no cohort.
+func (c *census) unread() int { return c.countIf(func(u *unit) bool { return len(u.cohorts) == 0 }) }
+
+// count returns how many of these a cohort may read.
+func (c *census) count(number int) int {
+	return c.countIf(func(u *unit) bool { return u.mayJoin(number) })
 }
 
-// count returns the number of units with training images that a cohort may read.
-func (c *census) count(number int) (n int) {
-	for _, u := range c.units {
-		if u.trains() && u.mayJoin(number) {
-			n++
-		}
-	}
-	return n
-}
-
-// largest returns the cohort to which most units belong; 1 if none belongs to any.
-func (c *census) largest() int {
-	sizes, largest := map[int]int{}, 1
+// present returns the cohorts, other than the next, to which some unit belongs.
+func (c *census) present(next int) (numbers []int) {
 	for _, u := range c.units {
 		for _, number := range u.cohorts {
-			sizes[number]++
+			if number != next && !slices.Contains(numbers, number) {
+				numbers = append(numbers, number)
+			}
 		}
 	}
-	for number, size := range sizes {
-		if size > sizes[largest] || size == sizes[largest] && number < largest {
-			largest = number
-		}
-	}
-	return largest
+	return numbers
 }
 
 // images returns those that a cohort may read.
 func (c *census) images(number int) dataset.Cohort {
 	all := dataset.Cohort{}
 	for _, u := range c.units {
-		for split, paths := range u.images {
-			if u.mayJoin(number) {
-				all[split] = append(all[split], paths...)
-			}
+		if !u.mayJoin(number) {
+			continue
+		}
+		for _, i := range u.images {
+			all[i.split] = append(all[i.split], i.path())
 		}
 	}
 	return all

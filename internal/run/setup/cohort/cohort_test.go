@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"image"
 	"image/png"
+	"math/rand/v2"
 	"os"
 	"path"
 	"path/filepath"
@@ -87,8 +89,9 @@ func (s *site) run(name string, data config.Data, folder string) {
 	must(t, err)
 	names, err := inputs.UnitNames(data, folder, images)
 	must(t, err)
+	c, h, w := images.Shape()
 	id := ledger.RunID{byte(1 + len(s.ledger.View().Runs))}
-	must(t, store.Prepare(id, tags.Merge(sorted, tags.OfNames(store.Key(), names))))
+	must(t, store.Prepare(id, tags.Merge(sorted, tags.OfNames(store.Key(), names)), data.Appearance([3]int{c, h, w}).Encode()))
 	must(t, domain.Try(&s.ledger, ledger.Attach{Prev: s.ledger.Head(), Domain: name, Version: ledger.VersionID(id)}))
 	_, err = domain.TryAdmit(&s.ledger, ledger.Admit{Run: id, Domain: name, Version: ledger.VersionID(id),
 		Unit: ledger.UnitGroup, Budget: budget, Phases: []plan.Mechanism{domaintest.Mechanism(t)}})
@@ -96,15 +99,24 @@ func (s *site) run(name string, data config.Data, folder string) {
 }
 
 // choose returns the choice, and the config of a run on it.
-func (s *site) choose(data config.Data, folder string, number int) (*cohort.Choice, config.Data) {
+func (s *site) choose(data config.Data, folder string, number int) (*cohort.Choice, config.Data, error) {
 	s.t.Helper()
 	c, err := cohort.Choose(cohort.Request{Ledger: s.ledger.View(), State: s.state, Domain: "d", Number: number, Data: data, Folder: folder})
-	must(s.t, err)
-	if c.Images != nil {
+	if err == nil && c.Images != nil {
 		data.Cohort = filepath.Join(s.t.TempDir(), "run.cohort"+config.ManifestEnding)
 		must(s.t, inputs.WriteCohort(data.Cohort, c.Images))
 	}
-	return c, data
+	return c, data, err
+}
+
+// outcome is the cohort and the units that a run would read, or else why init stops.
+func (s *site) outcome(data config.Data, folder string, number int) string {
+	s.t.Helper()
+	c, data, err := s.choose(data, folder, number)
+	if err != nil {
+		return "stops: " + err.Error()
+	}
+	return c.Domain + ": " + read(s.t, data, folder)
 }
 
 // read lists the units that a run reads, each as its files.
@@ -126,84 +138,143 @@ func read(t *testing.T, data config.Data, folder string) string {
 	return strings.Join(all, " ")
 }
 
+// The folders of an earlier run, and enough new patients for a cohort.
+const (
+	first, five = "ann/1=a bob/1=b cy/1=c", " v/1=v w/1=w x/1=xx y/1=yy z/1=z"
+	theFive     = "d@2: v/1 w/1 x/1 y/1 z/1"
+)
+
 func TestAGrownFolderGivesItsNewUnits(t *testing.T) {
-	const first = "ann/1=a bob/1=b cy/1=c"
+	t.Parallel()
 	for name, c := range map[string]struct {
-		before, now  config.Data
-		files        string
-		number       int
-		domain, want string
+		before, now config.Data
+		files       string
+		number      int
+		want        string // the outcome, or a part of the question
 	}{
-		"a patient returns":            {byPatient, byPatient, first + " ann/2=x dee/1=d dee/2=e", 0, "d@2", "dee/1+dee/2"},
-		"with new files alone":         {byPatient, byPatient, "ann/7=x bob/1=b dee/1=d", 0, "d@2", "dee/1"},
-		"under another name":           {byPatient, byPatient, "bob/1=b cy/1=c dee/1=d zoe/8=a zoe/9=x", 0, "d@2", "dee/1"},
-		"in another spelling":          {byPatient, byPatient, "A-NN/7=x bob/1=b dee/1=d", 0, "d@2", "dee/1"},
-		"all have new names":           {byPatient, byPatient, "p1/2=x p2/1=b p3/1=c", 0, "d", "p1/2 p2/1 p3/1"},
-		"a reused file name":           {byImage, byImage, "ann/1=d bob/1=b cy/1=c cy/2=a", 0, "d@2", "ann/1"},
-		"nothing is new":               {byPatient, byPatient, "ann/1=a ann/2=x", 0, "d", "ann/1+ann/2"},
-		"earlier runs knew no names":   {byImage, byPatient, first + " ann/2=x dee/1=d", 0, "d@2", "dee/1"},
-		"and an earlier image is gone": {byImage, byPatient, "ann/2=x bob/1=b cy/1=c", 0, "d", "ann/2 bob/1 cy/1"},
-		"an image was converted":       {byImage, byImage, "ann/1=A bob/1=b cy/1=c", 0, "d", "ann/1 bob/1 cy/1"},
-		"nobody is known":              {byPatient, byPatient, "dee/1=d eve/1=e", 0, "d", "dee/1 eve/1"},
-		"but the owner says so":        {byPatient, byPatient, "dee/1=d eve/1=e", 2, "d@2", "dee/1 eve/1"},
-		"the owner keeps one cohort":   {byPatient, byPatient, "ann/1=a dee/1=d", 1, "d", "ann/1 dee/1"},
+		"a patient returns":            {byPatient, byPatient, first + " ann/2=x" + five, 0, theFive},
+		"in another spelling":          {byPatient, byPatient, first + " A-NN/7=x" + five, 0, theFive},
+		"a reused file name":           {byImage, byImage, "ann/2=a bob/1=b cy/1=c cy/2=a" + five, 0, theFive},
+		"earlier runs knew no names":   {byImage, byPatient, first + " ann/2=x" + five, 0, theFive},
+		"nothing is new":               {byPatient, byPatient, "ann/1=a ann/2=x", 0, "d: ann/1+ann/2"},
+		"a patient is gone":            {byPatient, byPatient, "ann/1=a bob/1=b" + five, 0, "gone or renamed since earlier runs: 1 unit"},
+		"the names are dealt anew":     {byPatient, byPatient, "ann/1=B bob/1=C cy/1=V" + five, 0, "gone or changed since earlier runs: 3 images"},
+		"an image was converted":       {byImage, byImage, "ann/1=A bob/1=b cy/1=c" + five, 0, "gone or changed since earlier runs: 1 image"},
+		"a second name":                {byPatient, byPatient, first + " al/1=a" + five, 0, "under a new name, by an image such as a/al/1.png"},
+		"few are new":                  {byPatient, byPatient, first + " dee/1=d", 0, "the new units are few"},
+		"the owner knows of renaming":  {byPatient, byPatient, "bob/1=b cy/1=c al/8=a al/9=x" + five, 2, theFive},
+		"the owner knows they are new": {byPatient, byPatient, "dee/1=d eve/1=e", 2, "d@2: dee/1 eve/1"},
+		"the owner keeps one cohort":   {byPatient, byPatient, "ann/1=a dee/1=d", 1, "d: ann/1 dee/1"},
+		"strangers share an image":     {byPatient, byPatient, first + five + " v/card=a w/card=a", 2, "also lies in 2 units of cohort 2, such as a/v/card.png"},
 	} {
 		s := newSite(t)
 		s.run("d", c.before, folderOf(t, first))
-		folder := folderOf(t, c.files)
-		choice, data := s.choose(c.now, folder, c.number)
-		if got := read(t, data, folder); choice.Domain != c.domain || got != c.want {
-			t.Errorf("%s: %s of %s, want %s of %s", name, got, choice.Domain, c.want, c.domain)
+		got := s.outcome(c.now, folderOf(t, c.files), c.number)
+		if isQuestion := !strings.HasPrefix(c.want, "d"); got != c.want && !(isQuestion && strings.Contains(got, c.want)) {
+			t.Errorf("%s: %s\nwant %s", name, got, c.want)
 		}
 	}
 }
 
-// Whoever is left out of both folders, the others' cohorts stay as they are.
-func TestAUnitsCohortDependsOnNoOtherUnit(t *testing.T) {
-	const before, after = "ann/1=a bob/1=b cy/1=c", "ann/2=x bob/1=b cy/1=c cy/2=y dee/1=d dee/2=e eve/1=f"
-	for _, absent := range []string{"ann", "bob", "cy", "dee", "eve"} {
-		without := func(files string) string {
-			return strings.Join(slices.DeleteFunc(strings.Fields(files), func(f string) bool { return strings.HasPrefix(f, absent) }), " ")
-		}
-		s := newSite(t)
-		s.run("d", byPatient, folderOf(t, without(before)))
-		folder := folderOf(t, without(after))
-		_, data := s.choose(byPatient, folder, 0)
-		if got, want := read(t, data, folder), without("dee/1+dee/2 eve/1"); got != want {
-			t.Errorf("without %s the cohort is %s, want %s", absent, got, want)
+// Of two sequences of folders that differ by one patient, init stops in one, or else every run has the same cohort and
+// the same other patients in both, and only one cohort reads that patient.
+func TestNeighbouringFoldersHaveNeighbouringCohorts(t *testing.T) {
+	t.Parallel()
+	compared := 0
+	for seed := range uint64(20) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		folders, asked := growingFolders(r), []int{0, r.IntN(3), r.IntN(4)}
+		with := history(t, folders, asked, "nobody")
+		for _, patient := range []string{"p00", "p03", "p07", fmt.Sprintf("p%02d", r.IntN(13))} {
+			without, cohorts := history(t, folders, asked, patient), map[string]bool{}
+			for run := range min(len(with), len(without)) {
+				others := slices.DeleteFunc(slices.Clone(with[run]), func(unit string) bool { return strings.HasPrefix(unit, patient) })
+				if len(others) < len(with[run]) {
+					cohorts[with[run][0]] = true
+				}
+				if compared += min(run, 1); !slices.Equal(others, without[run]) || len(cohorts) > 1 {
+					t.Fatalf("%s decides run %d of %q with --cohort %v:\n%v\n%v", patient, run, folders, asked, with, without)
+				}
+			}
 		}
 	}
+	if compared < 20 {
+		t.Errorf("only %d later runs were compared", compared)
+	}
+}
+
+// growingFolders returns three states of a folder, in which patients come, return, leave, and share a test card.
+func growingFolders(r *rand.Rand) (folders []string) {
+	var files []string
+	patients := 0
+	for step := range 3 {
+		if step > 0 && r.IntN(4) == 0 {
+			files = slices.Delete(files, 0, 1)
+		}
+		for range []int{3, 3 + r.IntN(4), r.IntN(7)}[step] {
+			files = append(files, fmt.Sprintf("p%02d/1=%[1]d", patients))
+			patients++
+		}
+		files = append(files, fmt.Sprintf("p%02d/visit%d=visit%[2]d", r.IntN(patients), step))
+		if r.IntN(3) == 0 {
+			for _, patient := range [][]int{{0}, {3, 4}, {patients - 2, patients - 1}}[step] {
+				files = append(files, fmt.Sprintf("p%02d/card%d=card", patient, step))
+			}
+		}
+		folders = append(folders, strings.Join(files, " "))
+	}
+	return folders
+}
+
+// history gives init and runs on each folder without a patient, until init stops. Each run is its cohort and its units.
+func history(t *testing.T, folders []string, asked []int, absent string) (runs [][]string) {
+	s := newSite(t)
+	for i, files := range folders {
+		rest := slices.DeleteFunc(strings.Fields(files), func(f string) bool { return strings.HasPrefix(f, absent) })
+		folder := folderOf(t, strings.Join(rest, " "))
+		choice, data, err := s.choose(byPatient, folder, asked[i])
+		if err != nil {
+			break
+		}
+		runs = append(runs, append([]string{choice.Domain}, strings.Fields(read(t, data, folder))...))
+		s.run(choice.Domain, data, folder)
+	}
+	return runs
 }
 
 // A config reaches the raft log, so it must be the same whether or not a patient has returned.
 func TestALaterCohortHasAListWhoeverReturns(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	s.run("d", byPatient, folderOf(t, "ann/1=a"))
 	for _, files := range []string{"dee/1=d", "dee/1=d ann/2=x"} {
-		if choice, _ := s.choose(byPatient, folderOf(t, files), 2); !slices.Equal(choice.Images[dataset.Train], []string{"a/dee/1.png"}) {
+		choice, _, err := s.choose(byPatient, folderOf(t, files), 2)
+		must(t, err)
+		if !slices.Equal(choice.Images[dataset.Train], []string{"a/dee/1.png"}) {
 			t.Errorf("of %s the list has %v", files, choice.Images)
 		}
 	}
 }
 
 func TestCohortsFollowOneAnother(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
-	files := "ann/1=a bob/1=b"
+	files := first
 	s.run("d", byPatient, folderOf(t, files))
-	for i, patient := range []string{"cy", "dee"} {
-		files += " " + patient + "/1=" + patient
+	for number := 2; number <= 3; number++ {
+		for patient := range 5 {
+			files += fmt.Sprintf(" p%d%d/1=%[1]d%[2]d", number, patient)
+		}
 		folder := folderOf(t, files)
-		choice, data := s.choose(byPatient, folder, 0)
-		if got := read(t, data, folder); choice.Domain != domain.CohortName("d", i+2) || got != patient+"/1" {
-			t.Fatalf("%s of %s", got, choice.Domain)
+		choice, data, err := s.choose(byPatient, folder, 0)
+		must(t, err)
+		if choice.Domain != domain.CohortName("d", number) || choice.Units != 5 {
+			t.Fatalf("%d units of %s", choice.Units, choice.Domain)
 		}
 		s.run(choice.Domain, data, folder)
 	}
-	folder := folderOf(t, files+" eve/1=e")
-	few := byPatient
-	few.NominalSize = 5
-	if choice, data := s.choose(few, folder, 0); choice.Domain != "d" || read(t, data, folder) != "ann/1 bob/1 eve/1" {
-		t.Errorf("with too few new units for a cohort: %+v", choice)
+	if got := s.outcome(byPatient, folderOf(t, files), 0); !strings.Contains(got, "3 units of cohort 1, 5 units of cohort 2, 5 units of cohort 3") {
+		t.Errorf("without new units: %s", got)
 	}
 	_, text, err := statedir.DescribeDomains(s.ledger.Events(), "d", "")
 	if err != nil || !strings.Contains(text, "d@3: ε 8") || !strings.Contains(text, "one of its 3 cohorts: ε 8 at") {
@@ -211,8 +282,110 @@ func TestCohortsFollowOneAnother(t *testing.T) {
 	}
 }
 
+func TestAMovedFileRefusesANewRun(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.run("d", byPatient, folderOf(t, first))
+	folder := folderOf(t, first+five)
+	_, data, err := s.choose(byPatient, folder, 0)
+	must(t, errors.Join(err, os.Rename(filepath.Join(folder, "a/v/1.png"), filepath.Join(folder, "a/v/2.png"))))
+	images, err := inputs.Train(data, folder)
+	must(t, err)
+	if _, err := inputs.Units(data, folder, images); err == nil || !strings.Contains(inputs.ForOwner(err), "out of date") {
+		t.Errorf("got %v", err)
+	}
+}
+
+// clinic is a folder of noisy images, on whose first 60 a run was made at 16 pixels without its top.
+type clinic struct {
+	*site
+	folder string
+}
+
+func newClinic(t *testing.T) clinic {
+	c := clinic{newSite(t), t.TempDir()}
+	for i := range 60 {
+		c.draw(fmt.Sprintf("%s/patient%d_1.png", []string{"b", "a", "rare"}[i%3], i), i, false)
+	}
+	c.run("d", config.Data{Kind: config.KindFolder, ClassNames: []string{"rare", "b", "a"}, Transform: config.Transform{
+		CropMargins: "top=10", Window: "0..99", Channels: "rgb", Resize: []int{12, 16}, Fill: true, Pad: []int{16, 16},
+	}}, c.folder)
+	return c
+}
+
+// draw writes the image of a seed, or else a brighter mirror image of it.
+func (c clinic) draw(file string, seed int, converted bool) {
+	picture, r := image.NewGray(image.Rect(0, 0, 24, 24)), rand.New(rand.NewPCG(uint64(seed), 0))
+	for at := range picture.Pix {
+		if shade := uint8(r.IntN(200)); converted {
+			picture.Pix[at/24*24+23-at%24] = shade + 1
+		} else {
+			picture.Pix[at] = shade
+		}
+	}
+	var content bytes.Buffer
+	file = filepath.Join(c.folder, file)
+	must(c.t, errors.Join(png.Encode(&content, picture), os.MkdirAll(filepath.Dir(file), 0o700)))
+	must(c.t, os.WriteFile(file, content.Bytes(), 0o600))
+}
+
+func (c clinic) init(o draft.Options) (*draft.Draft, error) {
+	o.Name, o.Epsilon, o.Nominal, o.Method = "d", 8, 40, "loda"
+	o.Ledger, o.State, o.Beside, o.Manifest = new(c.ledger.View()), c.state, c.t.TempDir(), "run"+config.ManifestEnding
+	return draft.New(c.t.Context(), c.folder, o)
+}
+
+func TestInitSeesEarlierPatientsAmongTheNewFiles(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name      string
+		converted bool
+		want      string
+	}{
+		{"patient%d_2.png", false, "suggest people"},
+		{"patient%d_1_flipped.png", false, "augmented copy"},
+		{"export%d.png", true, "look like converted or mirrored copies"},
+	} {
+		site := newClinic(t)
+		for i := range 40 {
+			site.draw([]string{"b/", "a/", "rare/"}[i%3]+fmt.Sprintf(c.name, i), map[bool]int{true: i, false: 100 + i}[c.converted], c.converted)
+		}
+		if _, err := site.init(draft.Options{}); err == nil || !strings.Contains(inputs.ForOwner(err), c.want) {
+			t.Errorf("%s: %v", c.name, err)
+		}
+	}
+}
+
+func TestANewCohortInheritsItsSettings(t *testing.T) {
+	t.Parallel()
+	site := newClinic(t)
+	for i := 100; i < 140; i++ {
+		site.draw(fmt.Sprintf("%s/patient%d_1.png", []string{"b", "a"}[i%2], i), i, false)
+	}
+	inherits := func(o draft.Options) {
+		t.Helper()
+		d, err := site.init(o)
+		must(t, err)
+		data := d.Spec.Data
+		if tr := data.Transform; d.Spec.Privacy.Domain != "d@2" || d.Image != [3]int{3, 16, 16} || tr.CropMargins != "top=10" || tr.Window != "0..99" ||
+			!tr.Fill || !slices.Equal(data.ClassNames, []string{"rare", "b", "a"}) || slices.Contains(data.EnforcedChecks(), config.CheckEmptyClass) {
+			t.Errorf("got\n%s", d.Content)
+		}
+	}
+	inherits(draft.Options{})
+	if _, err := site.init(draft.Options{Size: 24}); err == nil || !strings.Contains(err.Error(), "size (--size): [16 16], and now [24 24]") {
+		t.Errorf("at another size: %v", err)
+	}
+	if d, err := site.init(draft.Options{Size: 24, Cohort: 2}); err != nil || !strings.Contains(d.Owner(), "would not make one data set") {
+		t.Errorf("at another size, as the owner insists: %v", err)
+	}
+	must(t, os.RemoveAll(filepath.Join(site.folder, "rare")))
+	inherits(draft.Options{Cohort: 2})
+}
+
 // init writes the cohort into its config, also of arrays, and a run reads just those images.
 func TestInitOffersTheNewUnitsOfArrays(t *testing.T) {
+	t.Parallel()
 	s, folder, beside := newSite(t), t.TempDir(), t.TempDir()
 	must(t, dataset.WriteIdx(folder, dataset.Train, drawn.Shapes(1, 100)))
 	s.run("d", config.Data{Kind: config.KindIdx, ClassNames: drawn.ShapeNames()}, folder)

@@ -17,13 +17,8 @@ import (
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
-// check opens the images as the run will, writes their contact sheet and applies the run's check.
-// It returns notes for the owner.
-func (d *draft) check(spec *config.RunSpec) (notes problem.Notes, err error) {
-	data, err := d.open(spec)
-	if err != nil {
-		return nil, err
-	}
+// check writes the contact sheet of the opened images, and applies the run's check. It returns notes for the owner.
+func (d *draft) check(spec *config.RunSpec, data preflight.Data) (notes problem.Notes, err error) {
 	look, err := d.writeSheet(data)
 	if err != nil {
 		return nil, err
@@ -52,6 +47,7 @@ func (d *draft) check(spec *config.RunSpec) (notes problem.Notes, err error) {
 	return append(notes, look...), data.CheckCapacity(r)
 }
 
+// open opens the images as the run will.
 func (d *draft) open(spec *config.RunSpec) (data preflight.Data, err error) {
 	data = preflight.For(spec, nil, nil)
 	if data.Config.Kind == config.KindFolder {

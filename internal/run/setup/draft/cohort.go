@@ -1,10 +1,10 @@
 package draft
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"strings"
-	"sync"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/data/problem"
@@ -14,43 +14,47 @@ import (
 	"github.com/dploda/dploda/internal/run/setup/cohort"
 )
 
-// cohortSearch keeps the choice of a cohort for all copies of a draft, since it reads every image.
-type cohortSearch struct {
-	once   sync.Once
-	choice *cohort.Choice
-	err    error
-}
-
-// chooseCohort gives the draft its data domain's cohort, and writes the list of that cohort's images.
+// chooseCohort gives a surveyed draft its data domain's cohort, and the settings which that inherits.
 func (d *draft) chooseCohort() error {
 	if d.Public || d.Ledger == nil {
 		return nil
 	}
-	spec, err := d.parse()
+	trial := new(*d) // whose config says how the folder is read
+	if err := cmp.Or(trial.choose(), trial.askOfLayout()); err != nil {
+		return err
+	}
+	spec, err := trial.parse()
 	if err != nil {
 		return err
 	}
 	if spec.Data.Kind == config.KindFolder {
 		spec.Data.Unusable = config.FilesLeaveOut // the survey has told the owner of such files
 	}
-	s := d.search
-	s.once.Do(func() {
-		s.choice, s.err = cohort.Choose(cohort.Request{
-			Ledger: *d.Ledger, State: d.State, Domain: d.Name, Number: d.Cohort,
-			Reader: inputs.Reader{Kept: d.Known.Kept, Read: d.Known.Read}, Data: spec.Data, Folder: d.found.Folder,
-		})
+	choice, err := cohort.Choose(cohort.Request{
+		Ledger: *d.Ledger, State: d.State, Domain: d.Name, Number: d.Cohort,
+		Reader: inputs.Reader{Read: d.Known.Read}, Data: spec.Data, Folder: d.found.Folder,
 	})
-	if s.err != nil {
-		return terminal.Usage(s.err)
+	if err != nil {
+		return terminal.Usage(err)
 	}
-	d.cohort = *s.choice
-	for _, note := range d.cohort.Notes {
+	d.cohort = *choice
+	for _, note := range choice.Notes {
 		d.notes = append(d.notes, problem.Aside.New(note))
 	}
+	if choice.Images != nil {
+		d.found.TestImages = len(choice.Images[dataset.Test])
+	}
+	if choice.Earlier != nil {
+		d.inherit(*choice.Earlier)
+	}
+	return nil
+}
+
+// writeCohort writes the list of the cohort's images, if the config has one.
+func (d *draft) writeCohort() error {
 	if d.cohort.Images == nil {
 		return nil
 	}
-	d.found.TestImages = len(d.cohort.Images[dataset.Test])
 	return inputs.WriteCohort(filepath.Join(d.Beside, d.cohortFile()), d.cohort.Images)
 }
 

@@ -122,9 +122,8 @@ func (d *draft) findUnits(images []dataset.Traits) (err error) {
 	return err
 }
 
-// ask refuses what only the owner can decide. Names of classes become public: those of a
-// table may hold what is true of one person, or what somebody typed.
-func (d *draft) ask() error {
+// askOfLayout refuses a folder of which it is unclear how it is read.
+func (d *draft) askOfLayout() error {
 	questions := d.found.Questions
 	if a := d.found.Annotations; a != nil {
 		questions = slices.Concat(questions, a.Questions)
@@ -132,14 +131,20 @@ func (d *draft) ask() error {
 	if len(questions) > 0 {
 		return terminal.Usage(fmt.Errorf("%s: %w", d.found.Folder, errors.Join(questions...)))
 	}
-	if d.Public {
-		return nil
+	return nil
+}
+
+// ask refuses what only the owner can decide. Names of classes become public: those of a
+// table may hold what is true of one person, or what somebody typed.
+func (d *draft) ask() error {
+	if err := d.askOfLayout(); err != nil || d.Public {
+		return err
 	}
 	if names := d.namesToIgnore(); len(names) > 0 {
 		return terminal.Usage(problem.NamedFolders.Errorf("%s has folders without images, which the config would name for all to read so that they are left out: %s. Move them away or, where anybody may know the name, say --ignore NAME",
 			d.found.Folder, strings.Join(names, ", ")))
 	}
-	questions = d.found.RareLabels(d.units, maxFew, d.unitName())
+	questions := d.found.RareLabels(d.units, maxFew, d.unitName())
 	for _, q := range []error{d.askOfClasses(), d.askOfKinds(), d.askOfPlaces()} {
 		if q != nil {
 			questions = append(questions, q)
@@ -191,7 +196,7 @@ func (d *draft) unitName() string {
 func (d *draft) problems() (all problem.Notes) {
 	for _, p := range d.found.Problems() {
 		// What the draft has settled is no problem any more.
-		if problem.MixedSizes.In(p) || problem.MixedColours.In(p) ||
+		if problem.MixedSizes.In(p) || problem.MixedColours.In(p) || problem.Copies.In(p) && !d.Public && !d.grouped() ||
 			d.transform.Upright && problem.Lying.In(p) || d.transform.Window != "" && problem.Deep.In(p) || d.transform.Background != "" && problem.Transparent.In(p) {
 			continue
 		}

@@ -110,13 +110,14 @@ type Draft struct {
 // draft is the state of New.
 type draft struct {
 	Options
-	found     *dataset.Found
-	units     [][]dataset.Traits // the images of each unit
-	testUnits int                // in the test split, if a score can read it
-	grouping  dataset.Grouping   // as the config has it
-	dir       string             // as it was given; "": found.Folder
-	base      *pretrained.Base
-	encoder   encoder // for allocations that have one
+	found      *dataset.Found
+	units      [][]dataset.Traits // the images of each unit
+	testUnits  int                // in the test split, if a score can read it
+	testImages dataset.Dataset    // of these
+	grouping   dataset.Grouping   // as the config has it
+	dir        string             // as it was given; "": found.Folder
+	base       *pretrained.Base
+	encoder    encoder // for allocations that have one
 	// downloadErr says why the default encoder is missing. A fault of the images is told before it.
 	downloadErr error
 	// folder and source are the images and the base as the config names them.
@@ -135,7 +136,9 @@ type draft struct {
 	sites      *config.Sites // nil until a joint run is settled
 	jointScore *config.Score // of a joint run whose sites share it
 	cohort     cohort.Choice // zero until chooseCohort, and without a ledger
-	search     *cohortSearch
+	// earlier is what the cohort inherits, or nil, and inheritsSize says that no flag overrules its size.
+	earlier      *config.Appearance
+	inheritsSize bool
 }
 
 // check refuses the options that are wrong for any images.
@@ -177,9 +180,16 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.search = new(cohortSearch)
+	if err := d.chooseCohort(); err != nil {
+		return nil, err
+	}
+	return d.complete(ctx)
+}
+
+// complete makes all choices for a surveyed draft.
+func (d *draft) complete(ctx context.Context) (_ *Draft, err error) {
 	surveyed := *d
-	if o.Proposal {
+	if d.Proposal {
 		d.Options = d.forProposal()
 	}
 	if d, err = d.fit(ctx); err == nil {
@@ -195,14 +205,30 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	if out.Spec, err = d.parse(); err != nil {
 		return nil, err
 	}
-	checked, err := d.check(out.Spec)
+	unlike, err := d.compareWithEarlier(out.Spec)
+	if err != nil {
+		return nil, err
+	}
+	data, err := d.open(out.Spec)
+	if err != nil {
+		return nil, terminal.Usage(err)
+	}
+	note, err := d.aboutTrainedTestImages(data.Images)
+	if err != nil {
+		return nil, err
+	}
+	if note != nil {
+		surveyed.ScoreOn, surveyed.notes = scoreOnHeldOut, append(slices.Clip(surveyed.notes), note)
+		return surveyed.complete(ctx)
+	}
+	checked, err := d.check(out.Spec, data)
 	if err != nil {
 		return nil, terminal.Usage(err)
 	}
 	if d.downloadErr != nil {
 		return nil, d.downloadErr
 	}
-	out.Content, out.Problems = d.text(), slices.Concat(d.problems(), d.notes, checked)
+	out.Content, out.Problems = d.text(), slices.Concat(d.problems(), d.notes, unlike, checked)
 	return out, nil
 }
 
@@ -252,7 +278,7 @@ func (d *draft) decide(ctx context.Context) error {
 	if err := d.ask(); err != nil {
 		return err
 	}
-	if err := d.chooseCohort(); err != nil {
+	if err := d.writeCohort(); err != nil {
 		return err
 	}
 	if err := d.useTestImages(); err != nil {

@@ -31,36 +31,16 @@ func (d *draft) fitImages() error {
 	d.transform.CropMargins = config.Margins(d.CropMargins)
 	d.chooseTones()
 	own, multiple, c := d.base.Traits.Image, d.base.SideMultiple(), d.chooseChannels()
-	canvas := [2]int{own[1], own[2]}
-	if d.Size != 0 {
-		if canvas = [2]int{d.Size, d.Size}; d.Size < 2*multiple || d.Size > maxSize || d.Size%multiple != 0 {
-			return terminal.Public(fmt.Errorf("--size must be a multiple of %d from %d to %d for base %s, not %d", multiple, 2*multiple, maxSize, d.base.Source, d.Size))
-		}
-	} else if d.Resize == [2]int{} && d.enlarges() {
-		if side := d.chooseSide(); side != max(own[1], own[2]) {
-			canvas = [2]int{side, side}
-		}
-	}
-	box, first := d.chooseBox(canvas), d.units[0][0]
-	d.box = box
 	files := d.found.Kind == config.KindFolder
 	d.transform.Upright = files
 	if files || d.found.Channels[c] == 0 || d.Channels != "" {
 		d.transform.Channels = map[int]string{1: dataset.Grey, 3: dataset.RGB}[c]
 	}
-	if files || box != sizeOf(first) {
-		if d.transform.Resize, d.transform.Fill = box[:], d.Fill; !d.Fill {
-			d.transform.KeepProportions, d.transform.MaxStretch = true, maxStretch
-		}
+	box, canvas, err := d.chooseSize()
+	if err != nil {
+		return err
 	}
-	if d.base.Resizable() { // no more padding than the network needs
-		for i, side := range box {
-			canvas[i] = max((side+multiple-1)/multiple, 2) * multiple
-		}
-	}
-	if box != canvas {
-		d.transform.Pad = canvas[:]
-	}
+	d.box = box
 	if image := [3]int{c, canvas[0], canvas[1]}; image != own {
 		d.image = image[:]
 	}
@@ -73,9 +53,42 @@ func (d *draft) fitImages() error {
 		}
 	}
 	d.notes = slices.Concat(d.notes, d.aboutSizes(box, canvas))
-	var err error
 	d.base, err = d.base.ForThumbnails(d.image, d.thumbnail)
 	return err
+}
+
+// chooseSize gives the transform the steps that decide the size. Images fill the box, and are padded to the canvas.
+func (d *draft) chooseSize() (box, canvas [2]int, _ error) {
+	if d.inheritsSize {
+		box, canvas = d.inheritSize()
+		return box, canvas, nil
+	}
+	own, multiple := d.base.Traits.Image, d.base.SideMultiple()
+	canvas = [2]int{own[1], own[2]}
+	if d.Size != 0 {
+		if canvas = [2]int{d.Size, d.Size}; d.Size < 2*multiple || d.Size > maxSize || d.Size%multiple != 0 {
+			return box, canvas, terminal.Public(fmt.Errorf("--size must be a multiple of %d from %d to %d for base %s, not %d", multiple, 2*multiple, maxSize, d.base.Source, d.Size))
+		}
+	} else if d.Resize == [2]int{} && d.enlarges() {
+		if side := d.chooseSide(); side != max(own[1], own[2]) {
+			canvas = [2]int{side, side}
+		}
+	}
+	box = d.chooseBox(canvas)
+	if d.found.Kind == config.KindFolder || box != sizeOf(d.units[0][0]) {
+		if d.transform.Resize, d.transform.Fill = slices.Clone(box[:]), d.Fill; !d.Fill {
+			d.transform.KeepProportions, d.transform.MaxStretch = true, maxStretch
+		}
+	}
+	if d.base.Resizable() { // no more padding than the network needs
+		for i, side := range box {
+			canvas[i] = max((side+multiple-1)/multiple, 2) * multiple
+		}
+	}
+	if box != canvas {
+		d.transform.Pad = slices.Clone(canvas[:])
+	}
+	return box, canvas, nil
 }
 
 // chooseSide returns the longer side of the synthetic images: the one that most images have, up to usualSize.

@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/dploda/dploda/dataset"
@@ -9,6 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/run/runplan"
+	"github.com/dploda/dploda/internal/run/setup/preflight"
 )
 
 // The values of Options.ScoreOn.
@@ -48,6 +50,24 @@ func (d *draft) useTestImages() error {
 	return d.chooseSettings()
 }
 
+// aboutTrainedTestImages returns a note if the score should read held-out units after all, since the run would refuse
+// the test images as copies of training images.
+func (d *draft) aboutTrainedTestImages(train dataset.Dataset) (note, _ error) {
+	if !d.settings.ScoresTestImages() || !d.settings.Score.Parallel || d.ScoreOn == scoreOnTest || d.skips(config.CheckCopies) {
+		return nil, nil
+	}
+	copies := dataset.CountAmong(d.testImages, train)
+	found := fmt.Sprintf("the training images have copies of %s, which would flatter the score and pay twice", terminal.Count(copies, "test image"))
+	switch {
+	case preflight.ManyCopies(copies, train.Len()):
+		return problem.Aside.New(found + ", so the score reads a held-out part of the training images instead"), nil
+	case preflight.ManyCopies(copies+maxFew, train.Len()):
+		return nil, terminal.Usage(problem.UnclearScore.Errorf("%s: %s. Settings are published without noise, and a few images decide "+
+			"whether that is too many: say --score-on held-out", d.found.Folder, found))
+	}
+	return nil, nil
+}
+
 // scoresTestUnits reports whether the score would read a test split of n units.
 func (d *draft) scoresTestUnits(n int) bool {
 	trial := *d
@@ -61,6 +81,7 @@ func (d *draft) countTestUnits(data config.Data) (all, marked int, _ error) {
 	if err != nil {
 		return 0, 0, err
 	}
+	d.testImages = images
 	units, err := inputs.Units(data, d.found.Folder, images)
 	if err != nil {
 		return 0, 0, err

@@ -78,7 +78,7 @@ func (d *draft) askOfClasses() error {
 	}
 	var odd []string
 	for class, n := range d.unitsOfClasses() {
-		if name := d.found.Classes[class]; n > 0 && n <= few || d.found.Words && len(name) > longClass {
+		if name := d.found.Classes[class]; !d.isEarlierClass(name) && (n > 0 && n <= few || d.found.Words && len(name) > longClass) {
 			odd = append(odd, fmt.Sprintf("%q (%s)", name, terminal.Count(n, d.unitName())))
 		}
 	}

@@ -13,40 +13,52 @@ import (
 // faint is the largest contrast of a blank image: that of 12-bit values in a window for 16 bits.
 const faint = 16
 
-// blankImages finds that half of the images are blank, or that nearly all of a class have no contrast
-// at all. A faint class, such as open sea or an empty slide, is ordinary.
+// blankImages finds that half of the images are blank.
 func (d Data) blankImages() *problem.Problem {
-	classes := d.Images.Classes()
-	blank, all, constant := 0, make([]int, len(classes)), make([]int, len(classes))
+	blank := 0
 	for i := range d.Images.Len() {
-		label, contrast := d.Images.Label(i), d.contrast(i)
-		all[label]++
-		if contrast <= faint {
+		if d.contrast(i) <= faint {
 			blank++
 		}
-		if contrast == 0 {
+	}
+	if 2*blank < d.Images.Len() {
+		return nil
+	}
+	return d.blank("the images", fmt.Sprintf("%d of %s have hardly more than one shade", blank, terminal.Count(d.Images.Len(), "image")))
+}
+
+// blankClass finds that nearly all images of a class have no contrast at all. A faint class, such as open sea or an
+// empty slide, is ordinary.
+func (d Data) blankClass() *problem.Problem {
+	classes := d.Images.Classes()
+	all, constant := make([]int, len(classes)), make([]int, len(classes))
+	for i := range d.Images.Len() {
+		label := d.Images.Label(i)
+		if all[label]++; d.contrast(i) == 0 {
 			constant[label]++
 		}
 	}
-	p := &problem.Problem{Cause: "the images are blank as the run would see them", Remedy: blankRemedy(d.Config.Transform)}
+	for label, name := range classes {
+		if 10*constant[label] <= 9*all[label] {
+			continue
+		}
+		if d.blankImages() != nil { // which says it of all
+			return nil
+		}
+		return d.blank("the images of a class", fmt.Sprintf("%d of %s of %q have one shade", constant[label], terminal.Count(all[label], "image"), name))
+	}
+	return nil
+}
+
+func (d Data) blank(which, evidence string) *problem.Problem {
+	p := &problem.Problem{Cause: which + " are blank as the run would see them", Evidence: evidence, Remedy: blankRemedy(d.Config.Transform)}
 	if d.Config.Transform.Window != "" {
 		p.Settings = problem.Keys("data.transform.window")
 	}
 	if d.Config.Transform.Background != "" {
 		p.Settings = append(p.Settings, problem.Setting{Key: "data.transform.background"})
 	}
-	if 2*blank >= d.Images.Len() {
-		p.Evidence = fmt.Sprintf("%d of %s have hardly more than one shade", blank, terminal.Count(d.Images.Len(), "image"))
-		return p
-	}
-	for label, name := range classes {
-		if 10*constant[label] > 9*all[label] {
-			p.Cause = "the images of a class are blank as the run would see them"
-			p.Evidence = fmt.Sprintf("%d of %s of %q have one shade", constant[label], terminal.Count(all[label], "image"), name)
-			return p
-		}
-	}
-	return nil
+	return p
 }
 
 // blankRemedy names the steps of the transform that can erase an image.

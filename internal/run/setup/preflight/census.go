@@ -3,6 +3,7 @@ package preflight
 import (
 	"fmt"
 	"regexp"
+	"strings"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/data/problem"
@@ -64,7 +65,8 @@ func (d Data) ungrouped() *problem.Problem {
 	case single.Count == units:
 		p.Cause = "the declared units group nothing, so each image is protected on its own"
 		p.Remedy = "unless each person has one image, take the units from something that a person's images share"
-		p.Minor = c.UnitFolder > 0 || c.UnitTag == "PatientID" || c.Units != "" && c.UnitColumn == "" || namesPeople.MatchString(c.UnitColumn+c.UnitArray)
+		p.Minor = c.UnitFolder > 0 || c.UnitTag == "PatientID" || c.Units != "" && c.UnitColumn == "" || namesPeople.MatchString(c.UnitColumn+c.UnitArray) ||
+			strings.Count(c.UnitPattern, "UNIT") > 1 // which tells the classes' numbers apart
 	default:
 		return nil
 	}

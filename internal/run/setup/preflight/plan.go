@@ -49,10 +49,11 @@ func (d Data) Noise() *problem.Problem {
 	if forecast.RefusedForNoise(d.Plan) {
 		return noiseProblem(tooMuchNoise, "")
 	}
-	_, weights := d.classSizes()
+	folder, _ := d.wholeFolder() // in a cohort, one unit of a rare class would move the median
+	_, weights := folder.classSizes()
 	weights = slices.DeleteFunc(weights, func(w float64) bool { return w == 0 })
 	slices.Sort(weights)
-	median := weights[(len(weights)-1)/2]
+	median := weights[(len(weights)-1)/2] * float64(d.Units.Len()) / float64(folder.Units.Len())
 	if verdict, advice := forecast.JudgeClass(d.Plan, median); verdict == forecast.Noisy {
 		return noiseProblem("the noise exceeds what half of the classes can teach",
 			fmt.Sprintf("one counts as %.0f %s; %s", median, d.Plan.Counted(), advice))

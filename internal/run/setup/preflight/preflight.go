@@ -45,27 +45,37 @@ func For(spec *config.RunSpec, images dataset.Dataset, units *dataset.Units) Dat
 	return d
 }
 
+// scope says which images a check looks at, where the run reads one cohort of a folder.
+type scope int
+
+const (
+	wholeFolder scope = 1 << iota
+	ownCohort
+)
+
 var checks = []struct {
-	name string
-	find func(Data) problem.List
+	name  string
+	scope scope
+	find  func(Data) problem.List
 }{
-	{config.CheckBlank, one(Data.blankImages)},
-	{config.CheckNominalSize, one(Data.fewUnits)},
-	{config.CheckEmptyClass, one(Data.emptyClass)},
-	{config.CheckEmptyClass, one(Data.emptyKind)},
-	{config.CheckUnitNames, one(Data.unitsAsClasses)},
-	{config.CheckUnitNames, one(Data.unitsAsValues)},
-	{config.CheckGrouping, one(Data.ungrouped)},
-	{config.CheckGrouping, one(Data.strangers)},
-	{config.CheckPeople, Data.people},
-	{config.CheckCopies, one(Data.equalCopies)},
-	{config.CheckCopies, one(Data.augmentedCopies)},
-	{config.CheckCopies, one(Data.testCopies)},
-	{config.CheckMasks, one(Data.masks)},
-	{config.CheckMasks, one(Data.misreadRegions)},
-	{config.CheckScouts, one(Data.scouts)},
-	{config.CheckDelta, one(Data.largeDelta)},
-	{config.CheckNoise, one(Data.Noise)},
+	{config.CheckBlank, wholeFolder | ownCohort, one(Data.blankImages)},
+	{config.CheckBlank, wholeFolder, one(Data.blankClass)},
+	{config.CheckNominalSize, ownCohort, one(Data.fewUnits)},
+	{config.CheckEmptyClass, wholeFolder, one(Data.emptyClass)},
+	{config.CheckEmptyClass, wholeFolder, one(Data.emptyKind)},
+	{config.CheckUnitNames, wholeFolder, one(Data.unitsAsClasses)},
+	{config.CheckUnitNames, wholeFolder, one(Data.unitsAsValues)},
+	{config.CheckGrouping, wholeFolder, one(Data.ungrouped)},
+	{config.CheckGrouping, wholeFolder, one(Data.strangers)},
+	{config.CheckPeople, wholeFolder, Data.people},
+	{config.CheckCopies, wholeFolder, one(Data.equalCopies)},
+	{config.CheckCopies, wholeFolder, one(Data.augmentedCopies)},
+	{config.CheckCopies, ownCohort, one(Data.testCopies)},
+	{config.CheckMasks, wholeFolder | ownCohort, one(Data.masks)},
+	{config.CheckMasks, wholeFolder | ownCohort, one(Data.misreadRegions)},
+	{config.CheckScouts, wholeFolder | ownCohort, one(Data.scouts)},
+	{config.CheckDelta, ownCohort, one(Data.largeDelta)},
+	{config.CheckNoise, ownCohort, one(Data.Noise)},
 }
 
 // one adapts a check that finds at most one problem.
@@ -91,16 +101,30 @@ func (d Data) Check() (warnings []string, err error) {
 
 // Advise checks as Check does, and also returns the warnings that propose a value, so that a command names its flag.
 func (d Data) Advise() (warnings problem.Notes, advised problem.List, err error) {
-	if opened, ok := d.Images.(*dataset.Opened); ok {
-		d.census = opened.Census(d.Units)
-		d.copies = opened.Copies(d.Units)
+	folder, isCohort := d.wholeFolder()
+	if opened, ok := folder.Images.(*dataset.Opened); ok {
+		folder.copies = opened.Copies(folder.Units)
 	}
-	d.values = d.countValues()
-	d.regions = d.countRegions()
+	folder.count()
+	if isCohort {
+		d.count()
+	} else {
+		d = folder
+	}
+	enforced := d.Config.EnforcedChecks()
 	var failed problem.List
 	for _, c := range checks {
-		for _, p := range c.find(d) {
-			if p.Minor || d.Config.Public || slices.Contains(d.Config.SkipChecks, c.name) {
+		var found problem.List
+		if c.scope&wholeFolder != 0 || !isCohort {
+			found = c.find(folder)
+		}
+		if c.scope&ownCohort != 0 && isCohort && !slices.ContainsFunc(found, func(p problem.Problem) bool { return !p.Minor }) {
+			if own := c.find(d); own != nil {
+				found = own
+			}
+		}
+		for _, p := range found {
+			if p.Minor || !slices.Contains(enforced, c.name) {
 				kind := p.Kind()
 				kind.Check = c.name
 				warnings = append(warnings, kind.New("WARNING: "+p.Detail()))
@@ -113,11 +137,47 @@ func (d Data) Advise() (warnings problem.Notes, advised problem.List, err error)
 			failed = append(failed, p)
 		}
 	}
-	warnings = slices.Concat(warnings, d.smallClasses(), d.absentValues(), d.aboutFiles(), d.aboutShapes())
+	warnings = slices.Concat(warnings, d.smallClasses(), d.absentClasses(folder), d.absentValues(), d.aboutFiles(), d.aboutShapes())
 	if failed == nil {
 		return warnings, advised, nil
 	}
 	return warnings, advised, &owner.Error{Public: refusal, Summary: failed.Error(), Detail: failed.Detail(), Cause: failed}
+}
+
+// wholeFolder returns the data with the units of all cohorts, and reports whether the run reads only one of these.
+func (d Data) wholeFolder() (_ Data, isCohort bool) {
+	opened, ok := d.Images.(*dataset.Opened)
+	if !ok {
+		return d, false
+	}
+	d.Images, d.Units = opened.Whole(d.Units)
+	return d, d.Images != opened
+}
+
+// count counts what several checks look at.
+func (d *Data) count() {
+	if opened, ok := d.Images.(*dataset.Opened); ok {
+		d.census = opened.Census(d.Units)
+	}
+	d.values = d.countValues()
+	d.regions = d.countRegions()
+}
+
+// absentClasses names the classes that only other cohorts of the folder have.
+func (d Data) absentClasses(folder Data) problem.Notes {
+	units, _ := d.classSizes()
+	inFolder, _ := folder.classSizes()
+	for label, n := range inFolder {
+		if n == 0 {
+			units[label] = -1 // emptyClass names these
+		}
+	}
+	names := d.classesOfSize(units, 0, 0)
+	if names == "" {
+		return nil
+	}
+	return problem.Notes{problem.EmptyClass.Errorf("the cohort has no image of %s, so this run learns nothing of that: "+
+		"draw from it together with the earlier runs, by repeating --run of 'dploda sample'", names)}
 }
 
 func (d Data) fewUnits() *problem.Problem {
@@ -158,7 +218,7 @@ const smallClass = 5
 
 // smallClasses warns of what a run reveals by passing the check for empty classes.
 func (d Data) smallClasses() problem.Notes {
-	if d.Config.Public || slices.Contains(d.Config.SkipChecks, config.CheckEmptyClass) || d.unitsAsClasses() != nil {
+	if !slices.Contains(d.Config.EnforcedChecks(), config.CheckEmptyClass) || d.unitsAsClasses() != nil {
 		return nil
 	}
 	units, _ := d.classSizes()

@@ -23,23 +23,31 @@ func (d Data) strangers() *problem.Problem { return d.Units.Merged() }
 // manyUnitsOfAnImage is the number of units with one image from which a run is refused.
 const manyUnitsOfAnImage = 4
 
-// manyCopies reports whether the copies among some images refuse a run: at least 10, and 1 in 500. A few stray pairs
+// ManyCopies reports whether the copies among some images refuse a run: at least 10, and 1 in 500. A few stray pairs
 // are in most collections, and get a remark.
-func manyCopies(copies, images int) bool { return copies >= 10 && 500*copies >= images }
+func ManyCopies(copies, images int) bool { return copies >= 10 && 500*copies >= images }
 
 // equalCopies finds images that lie in several units: one in k units is protected by k·ε only.
 func (d Data) equalCopies() *problem.Problem {
 	c := d.copies
-	if !manyCopies(c.Equal.Count, d.Images.Len()) && c.MostUnits < manyUnitsOfAnImage {
+	if !d.areTooMany(c) {
 		return nil
 	}
-	return &problem.Problem{
+	p := &problem.Problem{
 		Cause: "images are there more than once, pixel for pixel, and ε holds for each copy on its own",
 		Evidence: fmt.Sprintf("%s equal to an earlier one, such as %s; one lies in %d units",
 			terminal.Count(c.Equal.Count, "image"), c.Equal.First, c.MostUnits),
-		Remedy:   "remove the copies, or make them one unit with data.units",
+		Remedy:   "their labels or the other images of their units differ, so remove the wrong ones, or make them one unit with data.units",
 		Settings: problem.Keys("data.units"),
 	}
+	if d.Config.Copies == "" && !d.areTooMany(d.Images.(*dataset.Opened).Copies(d.Units.WithoutCopies(d.Images))) {
+		p.Remedy, p.Settings = "count them once with data.copies: once", nil
+	}
+	return p
+}
+
+func (d Data) areTooMany(c dataset.Copies) bool {
+	return ManyCopies(c.Equal.Count, d.Images.Len()) || c.MostUnits >= manyUnitsOfAnImage
 }
 
 // augmentedCopies finds files that are named as flipped or rotated copies of another unit's.
@@ -49,13 +57,13 @@ func (d Data) augmentedCopies() *problem.Problem {
 		return nil
 	}
 	p := survey.AugmentedCopies(c.Count, c.First)
-	p.Minor = !manyCopies(c.Count, d.Images.Len())
+	p.Minor = !ManyCopies(c.Count, d.Images.Len())
 	return &p
 }
 
 // testCopies finds many images that parallel composition would charge once and use twice.
 func (d Data) testCopies() *problem.Problem {
-	if !manyCopies(d.ParallelCopies, d.Images.Len()) {
+	if !ManyCopies(d.ParallelCopies, d.Images.Len()) {
 		return nil
 	}
 	return &problem.Problem{
