@@ -22,6 +22,7 @@ import zipfile
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
+from statistics import fmean
 from typing import Any
 
 HERE = Path(__file__).resolve().parent
@@ -91,6 +92,31 @@ def summarise(path: Path) -> dict[str, Any]:
         "counts": {str(label): labels.count(label) for label in parts},
         "means": {str(label): [round(sum(p) / len(p), 1) for p in own] for label, own in parts.items()},
     }
+
+
+def brightest_squares(path: Path, side: int = 6) -> dict[int, list[tuple[float, tuple[int, int]]]]:
+    """Returns, by class, the contrast and the place of the brightest square in each grey image of a samples.npz."""
+    with zipfile.ZipFile(path) as npz:
+        (head, pixels), (_, labels) = (npz.read(f"arr_{i}.npy")[10:].split(b"\n", 1) for i in (0, 1))
+    _, height, width, _ = ast.literal_eval(head.decode())["shape"]
+    found: dict[int, list[tuple[float, tuple[int, int]]]] = {}
+    for i, label in enumerate(array.array("q", labels)):
+        image = pixels[i * height * width : (i + 1) * height * width]
+        rows = [sum(image[at : at + side]) for at in range(len(image))]
+        total, place = max((sum(rows[y * width + x : (y + side) * width : width]), (y, x))
+                           for y in range(height - side + 1) for x in range(width - side + 1))
+        found.setdefault(label, []).append((total / side**2 - fmean(image), place))
+    return found
+
+
+def read_safetensors(path: Path) -> tuple[dict[str, str], list[float]]:
+    """Returns a file's metadata, and its numbers of 32 bits in the order of their tensors' names."""
+    content = path.read_bytes()
+    start = 8 + int.from_bytes(content[:8], "little")
+    tensors = json.loads(content[8:start])
+    metadata = tensors.pop("__metadata__")
+    spans = (tensors[name]["data_offsets"] for name in sorted(tensors) if tensors[name]["dtype"] == "F32")
+    return metadata, [v for begin, end in spans for v in array.array("f", content[start + begin : start + end])]
 
 
 def fingerprint(folder: Path) -> dict[Path, str]:
@@ -187,8 +213,7 @@ class Store:
         return "verified"
 
     def model(self, share: Path) -> Any:
-        content = (share / "adapter.safetensors").read_bytes()
-        metadata = json.loads(content[8 : 8 + int.from_bytes(content[:8], "little")])["__metadata__"]
+        metadata, _ = read_safetensors(share / "adapter.safetensors")
         flags: list[object] = ["--run", share]
         bases = [name.split(" ", 1)[1] for name, about in self.recorded.items()
                  if name.startswith("inspect ") and about.get("kind") == "base-model"
@@ -196,7 +221,7 @@ class Store:
         if bases:
             flags += ["--base", self.root / min(bases, key=len)]
         if "encoder_sha256" in json.loads(metadata["dploda.sampling"]):
-            flags += ["--encoder", self.root / "site/encoder"]
+            flags += ["--encoder", next(self.root.glob("*/encoder"))]
         out = Path(tempfile.mkdtemp(dir=self.work))
         self.dploda("export", *flags, "--format", "diffusers", "--out", out / "exported")
         flags += ["--n", SAMPLES, "--seed", 4, "--format", "npz", "--device", "cpu"]
@@ -219,7 +244,7 @@ class Store:
                     if (p.parents[1] / "private/ledger.export").exists())
         seen = set()
         for adapter in sorted(self.root.rglob("adapter.safetensors")):
-            if adapter.read_bytes() not in seen:
+            if "recorded" not in adapter.parts and adapter.read_bytes() not in seen:
                 seen.add(adapter.read_bytes())
                 yield "model", adapter.parent
 
@@ -282,6 +307,20 @@ class Store:
         now = summarise(self.folder / file)
         now["arrays"] = {name: {"shape": about["shape"][1:]} for name, about in now["arrays"].items()}
         self.same("like", self.folder / file, now, FRESH_TOLERANCE)
+
+    def spots(self, file: str, stored: str) -> None:
+        """Fails unless each class has spots of the stored images' contrast, and the brightest class at their places."""
+        now, was = (brightest_squares(self.folder / name) for name in (file, stored))
+        contrasts = [{label: fmean(c for c, _ in own) for label, own in these.items()} for these in (was, now)]
+        compare(*contrasts, "/means", FRESH_TOLERANCE)
+        spotted = max(was, key=contrasts[0].__getitem__)
+        near = fmean(any(math.dist(place, known) <= 6 for _, known in was[spotted]) for _, place in now[spotted])
+        require(near >= 0.75, f"only {near:.0%} of the spots lie where stored ones do")
+
+    def weights(self, file: str, stored: str, limit: str) -> None:
+        (_, now), (_, was) = (read_safetensors(self.folder / name) for name in (file, stored))
+        apart = math.dist(was, now) / math.hypot(*was)
+        require(apart <= float(limit), f"the weights differ by {apart:.3f} of their norm")
 
     def complete(self, state: str, out: str) -> None:
         """Fails unless the run has all its steps, within its budget, and no committed step was charged again."""
