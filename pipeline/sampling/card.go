@@ -55,7 +55,7 @@ Draws {{template "images" .}}.
     pipe = DiffusionPipeline.from_pretrained("FOLDER"{{if not .OwnPipeline}}, trust_remote_code=True{{end}})
     images = pipe(batch_size=4).images
 {{if not .OwnPipeline}}
-The code that diffusers is to trust is pipeline.py, which lies beside this page: its own
+The code that diffusers is to trust is in the .py files beside this page: its own
 pipelines give a network neither labels nor adapters, and do not undo pixel-unshuffle.{{if .Traits.Autoencoder}}
 The network works on the latents of the public autoencoder in vae/.{{end}}
 {{end}}{{if .Labels}}

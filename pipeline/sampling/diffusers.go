@@ -3,9 +3,7 @@ package sampling
 import (
 	"cmp"
 	_ "embed"
-	"fmt"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -95,7 +93,7 @@ func savePipeline(folder string, b *pretrained.Base, run *sharedModel) error {
 	}
 	files := map[string][]byte{pretrained.SchedulerFile: scheduler, pretrained.PipelineIndex: index}
 	if !ownPipeline(b) {
-		files[pipelineFile] = slices.Clone(pipelineSource)
+		files[pipelineFile] = pipelineSource
 	}
 	if run != nil {
 		run.addModules(files)
@@ -132,13 +130,9 @@ func (m *sharedModel) unmergedFiles() (names []string) {
 // addModules adds to a pipeline's files the code that reads the links' files.
 func (m *sharedModel) addModules(files map[string][]byte) {
 	for _, e := range m.Exports() {
-		if e.File == "" {
-			continue
+		if e.File != "" {
+			files[strings.TrimSuffix(e.File, filepath.Ext(e.File))+".py"] = e.Module
 		}
-		module := strings.TrimSuffix(e.File, filepath.Ext(e.File))
-		files[module+".py"] = e.Module
-		// diffusers finds a pipeline's modules by the import lines in its source.
-		files[pipelineFile] = fmt.Appendf(files[pipelineFile], "\nfrom .%s import link\nLINKS[%q] = link\n", module, e.File)
 	}
 }
 
@@ -179,9 +173,11 @@ func pipelineIndex(b *pretrained.Base, run *sharedModel) map[string]any {
 		}
 		index["id2label"] = labels
 		links := map[string]any{}
+		var chain []string
 		for _, e := range run.Exports() {
 			if e.File != "" {
 				links[e.File] = e.Settings
+				chain = append(chain, e.File)
 			}
 			if e.RunSteps {
 				index["num_inference_steps"] = run.Sample.Steps
@@ -190,7 +186,7 @@ func pipelineIndex(b *pretrained.Base, run *sharedModel) map[string]any {
 		if s, ok := sampler.First[sampler.Steerer](run.linked); ok {
 			index["cohort"] = s.CohortSize()
 		}
-		index["links"] = links
+		index["links"], index["chain"] = links, strings.Join(chain, " ")
 		if s := run.adapter.Spec; nonlinear(s) {
 			index["adapter"] = map[string]any{"scale": s.Alpha / float64(s.Rank), "nonlinearity": s.Nonlinearity, "time_range": run.TimeRange}
 		}

@@ -95,7 +95,7 @@ func TestCards(t *testing.T) {
 // those that have check.safetensors beside them must give dploda's images from dploda's noise,
 // to a level of 255.
 const drawInDiffusers = `
-import pathlib, shutil, sys, tempfile, torch
+import pathlib, shutil, sys, tempfile, torch, unittest.mock
 from diffusers import DDIMPipeline, DDPMPipeline, DiffusionPipeline
 from safetensors.torch import load_file
 torch.set_num_threads(1)
@@ -117,8 +117,15 @@ for folder in map(pathlib.Path, sys.argv[1:]):
         for ref, commit in ("v1", "1" * 40), ("main", "2" * 40):
             shutil.copytree(folder, repo / "snapshots" / commit, ignore=shutil.ignore_patterns("*.safetensors") if ref == "main" else None)
             (repo / "refs" / ref).write_text(commit)
-        draws_the_same("someone/model", revision="v1", cache_dir=cache, local_files_only=True).save_pretrained(cache / "saved")
+        # diffusers downloads only the components. The pipeline gets the rest as it loads, with the caller's token.
+        (repo / "snapshots" / ("1" * 40) / "adapter.safetensors").unlink(missing_ok=True)
+        def download(name, file, revision, token, **_):
+            assert (name, revision, token) == ("someone/model", "1" * 40, "mine")
+            return folder / file
+        with unittest.mock.patch("huggingface_hub.hf_hub_download", download):
+            fetched = draws_the_same("someone/model", revision="v1", cache_dir=cache, local_files_only=True, token="mine")
         shutil.rmtree(repo)
+        fetched.save_pretrained(cache / "saved")
         draws_the_same(str(cache / "saved")).save_pretrained(cache / "saved")
         assert (cache / "saved" / "README.md").exists()
     path = folder.parent / "check" / "check.safetensors"
@@ -129,6 +136,11 @@ for folder in map(pathlib.Path, sys.argv[1:]):
         assert difference <= 1, f"{difference} levels from dploda's images"
         named = pipe(class_labels=["b", "b"], num_inference_steps=1, guidance_scale=1).images
         assert len(named) == 2
+        def draw(labels):
+            return pipe(batch_size=2, class_labels=labels, num_inference_steps=1, generator=torch.Generator().manual_seed(1), output_type="np").images
+        with torch.inference_mode(), torch.autocast("cpu"):
+            within = draw(torch.tensor(1))
+        assert (within == draw(torch.tensor([1, 1]).numpy())).all() and (within == draw(1)).all()
         print("as dploda draws")
 `
 

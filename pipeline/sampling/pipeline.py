@@ -13,10 +13,9 @@ import inspect
 import json
 import os
 import pathlib
-import shutil
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
-from functools import partial
+from functools import partial, wraps
 from types import SimpleNamespace
 from typing import Any, Optional, Union
 
@@ -25,14 +24,16 @@ from diffusers import AutoencoderKL, AutoencoderTiny, DDIMScheduler, DiffusionPi
 from diffusers.utils.torch_utils import randn_tensor
 from huggingface_hub import hf_hub_download
 from huggingface_hub.utils import EntryNotFoundError
-from safetensors.torch import load_file
+from safetensors.torch import load
 from torch.nn import functional as F
 
 ADAPTER, PREFIX = "adapter.safetensors", "base_model.model."
 LABELS = "labels.safetensors"  # its link comes before the cohorts are filled, since it draws the classes
 DOCUMENTS = "README.md", "privacy.json", "PRIVACY.md"
 
-# The export appends a function link(job, tensors, settings) for each further file. It reads the job's
+# diffusers runs the pipeline.py of every local folder in one module, so nothing outside the class may depend on the folder.
+#
+# Each further file NAME.safetensors has a function link(job, tensors, settings) in NAME.py. It reads the job's
 # classes, attributes, randn, steps, scheduler, device, grey and latent, and may set
 #   condition: channels that the network gets beside the image;
 #   denoise(predict, noise): what replaces the scheduler's loop;
@@ -40,7 +41,34 @@ DOCUMENTS = "README.md", "privacy.json", "PRIVACY.md"
 #   finish(images, refine): what changes the network's images, and may enlarge them;
 #   refine(predict, like, images): the network's step within finish, on a grid of the shape and type of like;
 #   paint(images): what adds a finding to the finished images, and painted: whether it does, for each class.
-LINKS: dict[str, Callable[..., None]] = {}
+
+
+def loading() -> dict[str, Any]:
+    """The variables of the from_pretrained that is making the pipeline. diffusers passes on neither its folder nor its token."""
+    frame = inspect.currentframe()
+    while frame and not (frame.f_code.co_name == "from_pretrained" and "cached_folder" in frame.f_locals):
+        frame = frame.f_back
+    return dict(frame.f_locals) if frame else {}
+
+
+def read_files(unet: UNet2DModel, needed: Sequence[str]) -> dict[str, bytes]:
+    """Reads the files that are no component, and the DOCUMENTS that there are, from the folder or revision that is loaded."""
+    caller, network = loading(), pathlib.Path(unet.config.get("_name_or_path", ""))
+    folder = pathlib.Path(caller.get("cached_folder") or (network.parent if network.name == "unet" else network)).absolute()
+    options = {name: caller[name] for name in ("token", "local_files_only") if caller.get(name) is not None}
+
+    def read(name: str) -> bytes:
+        path = folder / name
+        if not path.is_file() and folder.parent.name == "snapshots":  # diffusers has fetched only the components
+            repository = folder.parents[1].name.removeprefix("models--").replace("--", "/")
+            path = pathlib.Path(hf_hub_download(repository, name, revision=folder.name, cache_dir=folder.parents[2], **options))
+        return path.read_bytes()
+
+    files = {name: read(name) for name in needed} | {"pipeline.py": pathlib.Path(__file__).read_bytes()}
+    for name in DOCUMENTS:
+        with suppress(FileNotFoundError, EntryNotFoundError):
+            files[name] = read(name)
+    return files
 
 
 def loda(
@@ -59,6 +87,15 @@ def whole_cohorts(classes: torch.Tensor, size: int) -> torch.Tensor:
     return torch.cat([torch.arange(len(classes)), *(indices[:1].repeat(-len(indices) % size) for indices in members)])
 
 
+def without_autocast(call: Callable[..., Any]) -> Callable[..., Any]:
+    @wraps(call)
+    def plain(pipeline: DiffusionPipeline, *args: Any, **options: Any) -> Any:
+        with torch.autocast("cpu", enabled=False), torch.autocast(pipeline._execution_device.type, enabled=False):
+            return call(pipeline, *args, **options)
+
+    return plain
+
+
 class DplodaPipeline(DiffusionPipeline):
     model_cpu_offload_seq = "unet->vae"
     _optional_components = ["vae"]
@@ -74,69 +111,59 @@ class DplodaPipeline(DiffusionPipeline):
         id2label: Optional[dict] = None,  # diffusers compares these types, and does not know "dict | None"
         grey: bool = False,  # images are the mean of the network's three channels
         adapter: Optional[dict] = None,  # ADAPTER lies beside this file: its scale, nonlinearity and time_range
-        links: Optional[dict] = None,  # the settings of each of LINKS
+        links: Optional[dict] = None,  # the settings of each further file
+        chain: str = "",  # their names in order, with spaces between: diffusers takes a list for a component
         cohort: int = 1,  # so many images of a class are drawn together
         num_inference_steps: int = 50,
         autoguidance: bool = False,  # guidance leads away from the network without its adapters
     ) -> None:
         super().__init__()
         self.register_modules(unet=unet, scheduler=scheduler, vae=vae)
-        # Only the network remembers the folder that was read, and so which revision of a hub's model.
-        self.network_folder = pathlib.Path(unet.config.get("_name_or_path", "")).absolute()
+        # All is read now, so that the pipeline needs neither its folder nor the hub again.
+        modules = [pathlib.Path(name).with_suffix(".py").name for name in chain.split()]
+        self.files = read_files(unet, [*chain.split(), *modules, *([ADAPTER] if adapter else [])])
         self.register_to_config(
             unshuffle=unshuffle, no_label_row=no_label_row, guidance_scale=guidance_scale, id2label=id2label,
-            grey=grey, adapter=adapter, links=links, cohort=cohort, num_inference_steps=num_inference_steps, autoguidance=autoguidance,
+            grey=grey, adapter=adapter, links=links, chain=chain, cohort=cohort,
+            num_inference_steps=num_inference_steps, autoguidance=autoguidance,
         )
 
-    def rows(self, batch_size: int, class_labels: int | str | Sequence[int | str] | None) -> torch.Tensor | None:
+    def rows(self, batch_size: int, class_labels: Any) -> torch.Tensor | None:
         """The class embedding's row of each image; without labels the classes take turns."""
         count = self.unet.config.num_class_embeds
         if not count:
             return None
         if class_labels is None:
             return torch.arange(batch_size) % max(count - self.config.no_label_row, 1)
-        if isinstance(class_labels, (int, str)):
-            class_labels = [class_labels] * batch_size
         named = {name: int(row) for row, name in (self.config.id2label or {}).items()}
-        return torch.tensor([named[label] if isinstance(label, str) else int(label) for label in class_labels])
+        rows = [named.get(label, -1) if isinstance(label, str) else int(label) for label in class_labels]
+        if not all(0 <= row < count for row in rows):
+            raise ValueError(f"class_labels must be {self.config.id2label or f'0 to {count - 1}'}, not {class_labels}")
+        return torch.tensor(rows)
 
-    def beside(self, name: str) -> pathlib.Path:
-        """A file of the folder, or of the hub's revision, from which the pipeline was loaded."""
-        source = str(self.config._name_or_path)
-        snapshots = [f for f in (self.network_folder, self.network_folder.parent) if f.parent.name == "snapshots"]
-        if os.path.isdir(source):
-            return pathlib.Path(source, name)
-        if not snapshots:
-            raise ValueError(f"the revision of {source} is unknown, since its unet was replaced or its folder has moved: load it from a local folder")
-        path = snapshots[0] / name
-        return path if path.is_file() else pathlib.Path(hf_hub_download(source, name, revision=snapshots[0].name, cache_dir=snapshots[0].parents[2]))
-
-    def released(self, name: str) -> dict[str, torch.Tensor]:
-        return load_file(self.beside(name))
+    def apply_link(self, name: str, job: SimpleNamespace) -> None:
+        """Runs a link's code in a namespace of its own: imported, it would be that of the first folder which was loaded."""
+        code = pathlib.Path(name).with_suffix(".py").name
+        namespace: dict[str, Any] = {"__name__": __name__}
+        exec(compile(self.files[code], code, "exec"), namespace)
+        namespace["link"](job, load(self.files[name]), self.config.links[name])
 
     def save_config(self, save_directory: str | os.PathLike, **options: Any) -> None:
         """save_pretrained ends with this. It adds the code, the files that are no component, and the privacy statement."""
         super().save_config(save_directory, **options)
-        folder, code = pathlib.Path(save_directory), pathlib.Path(__file__)
+        folder = pathlib.Path(save_directory)
         index = json.loads((folder / self.config_name).read_text(encoding="utf-8"))
-        index["_class_name"] = [code.stem, type(self).__name__]
+        index["_class_name"] = ["pipeline", type(self).__name__]
         index.pop("_name_or_path", None)
         (folder / self.config_name).write_text(json.dumps(index, indent=2), encoding="utf-8")
-        files = [code, *(code.with_stem(pathlib.Path(name).stem) for name in LINKS), *map(self.beside, LINKS)]
-        if self.config.adapter:
-            files.append(self.beside(ADAPTER))
-        for name in DOCUMENTS:
-            with suppress(EntryNotFoundError):
-                files += filter(pathlib.Path.is_file, [self.beside(name)])
-        for file in files:
-            with suppress(shutil.SameFileError):
-                shutil.copyfile(file, folder / file.name)
+        for name, content in self.files.items():
+            (folder / name).write_bytes(content)
 
     def adapter_hooks(self) -> list[tuple[torch.nn.Module, Callable[..., torch.Tensor]]]:
         """Each layer whose adapter could not be merged, with the hook that applies it."""
         if not (adapter := self.config.adapter):
             return []
-        weights = {name.removeprefix(PREFIX): w.to(self._execution_device, self.unet.dtype) for name, w in self.released(ADAPTER).items()}
+        weights = {name.removeprefix(PREFIX): w.to(self._execution_device, self.unet.dtype) for name, w in load(self.files[ADAPTER]).items()}
         nonlinearity = {"silu": F.silu, "relu": F.relu}[adapter["nonlinearity"]]
         layers = [name.removesuffix(".lora_A.weight") for name in weights if name.endswith(".lora_A.weight")]
         return [
@@ -144,11 +171,14 @@ class DplodaPipeline(DiffusionPipeline):
             for n in layers
         ]
 
+    # Steering takes gradients, and mixes the network's results with its own in full precision.
+    @torch.inference_mode(False)
     @torch.no_grad()
+    @without_autocast
     def __call__(
         self,
         batch_size: int = 1,
-        class_labels: int | str | Sequence[int | str] | None = None,
+        class_labels: Any = None,  # a number or a name, or one for each image, in Python's, NumPy's or PyTorch's types
         generator: torch.Generator | list[torch.Generator] | None = None,
         eta: float = 0.0,
         num_inference_steps: int | None = None,
@@ -160,7 +190,11 @@ class DplodaPipeline(DiffusionPipeline):
         where: dict[str, Any] | None = None,  # values that all images have, in a run with several labels
     ) -> ImagePipelineOutput | tuple:
         config, device, dtype = self.unet.config, self._execution_device, self.unet.dtype
-        if class_labels is not None and not isinstance(class_labels, (int, str)):
+        if hasattr(class_labels, "tolist"):
+            class_labels = class_labels.tolist()
+        if isinstance(class_labels, (int, float, str)):
+            class_labels = [class_labels] * (batch_size if latents is None else len(latents))
+        if class_labels is not None:
             batch_size = len(class_labels)
         if latents is None:
             size = config.sample_size
@@ -174,8 +208,9 @@ class DplodaPipeline(DiffusionPipeline):
             return randn_tensor(shape, generator=generator)
 
         table = SimpleNamespace(classes=None if class_labels is None else rows, count=wanted, where=where or {}, randn=randn, attributes=None, labels=None)
-        if LABELS in LINKS:
-            LINKS[LABELS](table, self.released(LABELS), self.config.links[LABELS])
+        chain = self.config.chain.split()
+        if LABELS in chain:
+            self.apply_link(LABELS, table)
             rows = table.classes
         elif where:
             raise ValueError("where= is for runs with several labels: use class_labels")
@@ -193,9 +228,9 @@ class DplodaPipeline(DiffusionPipeline):
             prepare=lambda starts: starts, finish=lambda images, _: images, refine=lambda _predict, _like, images: images,
             paint=lambda images: images, painted=None,
         )
-        for file, apply in LINKS.items():
+        for file in chain:
             if file != LABELS:
-                apply(job, self.released(file), self.config.links[file])
+                self.apply_link(file, job)
         no_condition = latents.new_zeros(len(latents), config.in_channels - config.out_channels, *latents.shape[2:]).to(device)
         condition = no_condition if job.condition is None else job.condition.to(device, dtype)
         hooks = self.adapter_hooks()
