@@ -142,9 +142,10 @@ func (c *Coordinator) rejoin(ctx context.Context, r ledger.RunView) error {
 	return nil
 }
 
-// sameImages compares the images with the version that the run was admitted with.
+// sameImages compares the images with the version that the run was admitted with. A coordinator
+// without a fleet takes no step, and so needs none.
 func (c *Coordinator) sameImages(ctx context.Context, then ledger.Admit) error {
-	if then.Version == (ledger.VersionID{}) {
+	if then.Version == (ledger.VersionID{}) || c.opt.Fleet == nil {
 		return nil
 	}
 	if err := c.store.shareTags(ctx, then.Version); err != nil {

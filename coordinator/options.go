@@ -69,7 +69,7 @@ type Options struct {
 	Store *Store
 	// Fleet returns the workers of a term in which this replica leads; see Only.
 	// Their owner closes them, and may have others take their place in the same term
-	// (fleet.Changing). A completed run needs none.
+	// (fleet.Changing). Without any, released steps are replayed and no other is taken.
 	Fleet func(term uint64) (fleet.Fleet, error)
 	// Arithmetic is what the fleet computes on (ledger.Arithmetic), unless it says so itself
 	// (fleet.Changing).

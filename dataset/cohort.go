@@ -66,11 +66,10 @@ func (o *Opened) inCohort(file string) (*Opened, error) {
 	if err != nil {
 		return nil, err
 	}
-	var kept, files []int
-	for image, file := range imagesInFiles(o.Len(), o.Names) {
+	var kept []int
+	for image := range o.Len() {
 		if listed[o.Path(image)] {
 			kept = append(kept, image)
-			files = append(files, file)
 		}
 	}
 	switch {
@@ -79,10 +78,20 @@ func (o *Opened) inCohort(file string) (*Opened, error) {
 	case kept == nil:
 		return nil, fmt.Errorf("%s (data.cohort) lists none of the folder's images: give the folder that it was written for, or %s", file, renewCohort)
 	}
+	part := o.part(kept)
+	part.outdated = o.lacks(listed, file)
+	return part, nil
+}
+
+// part returns the images with these indices, which are in ascending order.
+func (o *Opened) part(kept []int) *Opened {
+	var files []int
+	for _, file := range imagesInFiles(o.Len(), o.Names) {
+		files = append(files, file)
+	}
 	part := *o
 	part.whole = o
 	part.kept = kept
-	part.outdated = o.lacks(listed, file)
 	part.Memory = &Memory{c: o.c, h: o.h, w: o.w, classes: o.classes, labels: pick(o.labels, kept)}
 	part.read = func(i int) []uint8 { return o.Image(kept[i]) }
 	part.Names = pick(o.Names, kept)
@@ -94,9 +103,9 @@ func (o *Opened) inCohort(file string) (*Opened, error) {
 		part.Annotation = func(i int) regions.Annotation { return o.Annotation(kept[i]) }
 	}
 	if o.again != nil {
-		part.again = o.originalsOf(slices.Compact(files), kept)
+		part.again = o.originalsOf(slices.Compact(pick(files, kept)), kept)
 	}
-	return &part, nil
+	return &part
 }
 
 // lacks returns an error if the folder no longer has all images of a cohort's list.
@@ -155,8 +164,9 @@ func (o *Opened) originalsOf(files, kept []int) func() (*originals, error) {
 		}
 		with := func(file int, use func(int, codec.Image)) error {
 			return all.with(files[file], func(image int, p codec.Image) {
-				i, _ := slices.BinarySearch(kept, image)
-				use(i, p)
+				if i, ok := slices.BinarySearch(kept, image); ok {
+					use(i, p)
+				}
 			})
 		}
 		return &originals{len(files), with, all.close}, nil

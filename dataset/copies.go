@@ -17,6 +17,7 @@ import (
 // other: docs/mechanism.md, "Exact copies". A blank unit is nobody's, and so no copy. The images keep their indices.
 func (u *Units) WithoutCopies(d Dataset) *Units {
 	distinct := *u
+	distinct.withCopies = u
 	distinct.images, distinct.starts, distinct.copies = nil, []uint32{0}, map[uint32]int{}
 	seen, dropped := map[[sha256.Size]byte]int{}, Examples{}
 	for unit, digest := range inOrder(u.Len(), func(unit int) [sha256.Size]byte { return digestOfUnit(d, u.Images(unit)) }) {

@@ -15,8 +15,9 @@ type Units struct {
 	starts []uint32 // of each unit in images, and the end of the last
 
 	// copies gives, for each image of a unit that WithoutCopies has dropped, the unit that stands for it.
-	copies map[uint32]int
-	whole  *Units // of the whole folder, if these are a cohort's
+	copies     map[uint32]int
+	withCopies *Units // before WithoutCopies
+	whole      *Units // of the whole folder, if these are a cohort's
 
 	declared bool          // by a Grouping
 	remarks  problem.Notes // what their owner should look at

@@ -6,13 +6,14 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/replica/jobs"
 	"github.com/dploda/dploda/internal/run/evaluate/retrain"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 
 // The coordinator that leads afterwards is another one, which has the released steps only as a follower.
-func TestAJobWhoseRunWasClosedGivesAModel(t *testing.T) {
+func TestAJobWhoseRunWasClosedGivesAModelWithoutItsImages(t *testing.T) {
 	t.Parallel()
 	s := newTestSite(t)
 	s.coordinator("c1", nil)
@@ -23,7 +24,7 @@ func TestAJobWhoseRunWasClosedGivesAModel(t *testing.T) {
 	images := s.images(20)
 	j := s.submit(images, absolute(t, testBase), planned)
 	id := j.Job.String()
-	s.worker("w1", images)
+	first := s.worker("w1", images)
 	s.eventually("steps are released", func() bool {
 		p := s.status().Job
 		return p != nil && p.Stage == "finetune" && p.Done >= 3
@@ -32,10 +33,15 @@ func TestAJobWhoseRunWasClosedGivesAModel(t *testing.T) {
 	s.eventually("the job is stopped", func() bool { return s.job(j.Job).State.Ended() })
 	s.eventually("the run is closed", func() bool { return s.client.CloseRun(t.Context(), id) == nil })
 	closed := must(s.client.Ledger(t.Context()))
+	if err := os.RemoveAll(images); err != nil {
+		t.Fatal(err)
+	}
 	s.eventually("c2 leads", func() bool {
 		_ = s.client.TransferLeadership(t.Context(), s.awaitID("c2")) // the status tells
 		return s.status().Leader == "c2"
 	})
+	first.stop()
+	s.worker("w1", images) // which holds no image in its memory
 	must(s.client.Start(t.Context(), id))
 	s.eventually("the job is started", func() bool { return s.job(j.Job).State != jobs.StoppedAt })
 
@@ -52,4 +58,46 @@ func TestAJobWhoseRunWasClosedGivesAModel(t *testing.T) {
 	if report.Steps < 3 || report.StepsPlanned != planned || report.SyntheticImages != 4 {
 		t.Error(report.Summary("run"))
 	}
+}
+
+func TestAJobGoesOnOnceItsFolderIsMendedThoughItHasGrown(t *testing.T) {
+	t.Parallel()
+	s := newTestSite(t)
+	s.coordinator("c1", nil)
+	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
+	s.register()
+	images, others := s.images(20), s.images(21)
+	j := s.submit(images, absolute(t, testBase), 2000)
+	id, released := j.Job.String(), 0
+	goesOn := func() {
+		s.eventually("steps are released", func() bool {
+			if now := s.job(j.Job); now.State == jobs.FailedEnd {
+				t.Fatal(now.Text)
+			}
+			p := s.status().Job
+			return p != nil && p.Stage == "finetune" && p.Done > released+1
+		})
+		must(s.client.Stop(t.Context(), id))
+		s.eventually("the job is stopped", func() bool { return s.job(j.Job).State.Ended() })
+		released = must(ledger.Verify(must(ledger.Import(must(s.client.Ledger(t.Context())))))).Runs[0].Phases[0].Commits
+	}
+	move := func(from, to string) {
+		if err := os.Rename(from, to); err != nil {
+			t.Fatal(err)
+		}
+	}
+	first := s.worker("w1", images)
+	goesOn()
+
+	erased, aside := filepath.Join(images, "train/dark/3.png"), filepath.Join(others, "aside")
+	move(erased, aside)
+	must(s.client.Start(t.Context(), id))
+	s.eventually("the job fails", func() bool { return s.job(j.Job).State == jobs.FailedEnd })
+
+	move(aside, erased)
+	move(filepath.Join(others, "train/bright/0.png"), filepath.Join(images, "train/bright/00.png"))
+	first.stop()
+	s.worker("w1", images) // which reads the grown folder
+	must(s.client.Start(t.Context(), id))
+	goesOn()
 }

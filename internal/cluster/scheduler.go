@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/replica/jobs"
+	"github.com/dploda/dploda/internal/run/runner"
 	"github.com/dploda/dploda/internal/run/statedir"
 	"github.com/dploda/dploda/internal/system/safeguard"
 )
@@ -100,7 +101,12 @@ func (s *scheduler) runJob(parent context.Context, j jobs.Job) {
 	ctx, cancel := context.WithCancel(parent)
 	var watching sync.WaitGroup
 	defer watching.Wait()
-	defer cancel()
+	defer func() {
+		if ctx.Err() != nil || s.store.Jobs().Over(j.Job) { // the watcher has seen an end, even if a start has followed
+			s.attempt.forget()
+		}
+		cancel()
+	}()
 	watching.Go(func() {
 		defer cancel()
 		s.waitForJob(ctx, j.Job, func(now jobs.Job) bool { return now.State == jobs.Stopping && s.leads() })
@@ -136,6 +142,9 @@ func (s *scheduler) handleFailure(ctx context.Context, j jobs.Job, err error, se
 	s.log.Error("the job cannot go on here", "id", j.Job.Short(), "cause", err)
 	if errors.Is(err, statedir.ErrSecondBudget) {
 		s.attempt.ready() // so that the job fails, instead of moving to a coordinator that cannot see that ledger
+	}
+	if errors.Is(err, runner.ErrImagesNeeded) {
+		s.attempt.begin(j.Job) // it was ready only for the stages that need no image
 	}
 	leads := s.leads()
 	if !isDiskError(err) && !endsSoon(server) {

@@ -31,7 +31,7 @@ func (a *attempt) get() api.Attempt {
 	return a.now
 }
 
-// begin starts an attempt. If the job is the same as before, what it lacked stays on record.
+// begin starts an attempt. If the job is the same as before and has not ended since, what it lacked stays on record.
 func (a *attempt) begin(job jobs.ID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -39,6 +39,13 @@ func (a *attempt) begin(job jobs.ID) {
 		a.now = api.Attempt{Job: job}
 	}
 	a.now.Able = false
+}
+
+// forget drops what a job that has ended lacked, which may be there when it is started again.
+func (a *attempt) forget() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.now = api.Attempt{Job: a.now.Job}
 }
 
 // ready records that the job has its inputs.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"slices"
 
 	"github.com/dploda/dploda/internal/network/seal"
 	"github.com/dploda/dploda/internal/network/wire"
@@ -11,8 +12,8 @@ import (
 
 // Admission is the proof of possession that a private job asks of its workers.
 type Admission struct {
-	Challenge []byte   // public: tells worker.Options.Digest what to read
-	Digest    [32]byte // secret: what Digest returns for the right images; it is never sent
+	Challenge []byte     // public: tells worker.Options.Digest what to read
+	Digests   [][32]byte // secret: what Digest may return for the right images; they are never sent
 }
 
 func (f *Fleet) newChallenge(body []byte, inquiry bool) *wire.Challenge {
@@ -39,7 +40,7 @@ func (f *Fleet) hearProof(m *member, p *wire.Proof) {
 	if m.challenge == nil {
 		return
 	}
-	if err := (Response{m.keys, m.challenge.Nonce, p}).Verify(f.o.Admission.Digest); err != nil {
+	if err := (Response{m.keys, m.challenge.Nonce, p}).Verify(f.o.Admission.Digests...); err != nil {
 		f.reject(m, err.Error())
 		return
 	}
@@ -69,12 +70,13 @@ func (r Response) Err() error {
 	return nil
 }
 
-// Verify returns nil if the worker holds the images with this digest.
-func (r Response) Verify(digest [32]byte) error {
-	if err := r.Err(); err != nil || r.keys.Verify(digest, r.nonce, r.proof) {
+// Verify returns nil if the worker holds the images with one of these digests.
+func (r Response) Verify(digests ...[32]byte) error {
+	proven := func(digest [32]byte) bool { return r.keys.Verify(digest, r.nonce, r.proof) }
+	if err := r.Err(); err != nil || slices.ContainsFunc(digests, proven) {
 		return err
 	}
-	return errors.New("this worker's images or their units are not the coordinator's: every worker must read the same data, in files of the same names")
+	return errors.New("this worker's images or their units are not the coordinator's: every worker must read the same data, in files of the same names. If the folder has grown since the job last started, stop the job and start it again")
 }
 
 // Inquire challenges one worker for the images of a future job, without affecting its membership.

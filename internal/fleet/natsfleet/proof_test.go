@@ -17,7 +17,7 @@ var imagesDigest = [32]byte{42}
 
 func newGuardedSite(t *testing.T) *site {
 	return newSite(t, func(o *natsfleet.Options) {
-		o.Admission = &natsfleet.Admission{Challenge: []byte("images"), Digest: imagesDigest}
+		o.Admission = &natsfleet.Admission{Challenge: []byte("images"), Digests: [][32]byte{{0xff}, imagesDigest}}
 	})
 }
 

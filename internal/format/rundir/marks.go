@@ -32,6 +32,9 @@ type Identity struct {
 	Fingerprint []byte   `json:"fingerprint"` // of the private images, and their units, that the run began with
 	// TestFingerprint is the same of the test images, in a run that is scored on them.
 	TestFingerprint []byte `json:"test_fingerprint,omitempty"`
+	// Inventory and TestInventory find those images among more; a stored run may lack them.
+	Inventory     []byte `json:"inventory,omitempty"`
+	TestInventory []byte `json:"test_inventory,omitempty"`
 	// Base names the base that the run began with; empty in runs that began before this was
 	// written.
 	Base string `json:"base,omitempty"`

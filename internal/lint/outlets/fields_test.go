@@ -67,6 +67,7 @@ var fields = map[string]map[string]string{
 	// What a worker is told of the run, in Job.
 	"internal/run/crew.Job": {
 		"Released json.RawMessage":    "names public models, and the adapter's shape",
+		"NoImages bool":               "a stage of the run",
 		"Trained bool":                "a stage of the run",
 		"Config string":               setting,
 		"Data string":                 "the path of a folder",
@@ -78,6 +79,8 @@ var fields = map[string]map[string]string{
 		"Pretrain bool":               setting,
 		"Public bool":                 setting,
 		"Domain string":               setting,
+		"Added []int":                 sealed,
+		"TestAdded []int":             sealed,
 		"TestFingerprint []byte":      sealed,
 		"Fingerprint []byte":          sealed,
 		"Mechanisms []plan.Mechanism": "in the statement",

@@ -40,6 +40,6 @@ func ChallengeKey(dataKey []byte) [32]byte {
 
 // A Verifier is a Replica that admits only workers that prove that they hold a run's private images.
 type Verifier interface {
-	// RequireProof is called before Fleet, with an encoded Challenge and the secret digest that answers it.
-	RequireProof(challenge []byte, digest [32]byte)
+	// RequireProof is called before Fleet, with an encoded Challenge and the secret digests that answer it.
+	RequireProof(challenge []byte, digests [][32]byte)
 }

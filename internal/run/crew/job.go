@@ -28,6 +28,11 @@ type Job struct {
 	Fingerprint []byte `json:"fingerprint"` // dataset.Sequence of the images
 	// TestFingerprint is the same of the test images, in a run that is scored on them.
 	TestFingerprint []byte `json:"test_fingerprint,omitempty"`
+	// Added and TestAdded number the images that the folder has gained since the run began.
+	Added     []int `json:"added,omitempty"`
+	TestAdded []int `json:"test_added,omitempty"`
+	// NoImages says that no step is taken: the workers sample and evaluate, and read no private image.
+	NoImages bool `json:"no_images,omitempty"`
 	// Mechanisms are those that were admitted: what workers clip to is not found again from
 	// the config, by another processor's arithmetic.
 	Mechanisms []plan.Mechanism `json:"mechanisms,omitempty"`

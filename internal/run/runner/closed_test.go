@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -88,6 +89,7 @@ func TestARunThatIsClosedAtAnyStepGivesAModel(t *testing.T) {
 			spec, private := small(t), barred(t, 900, 2)
 			o := onPrivate(t, private)
 			closed := closeAfter(t, spec, o, steps)
+			must(t, os.RemoveAll(o.Data))
 			report, err := Run(t.Context(), spec, o, nil)
 			must(t, err)
 			if after := admission.SiteLedger(o.State).Runs[0]; !reflect.DeepEqual(after, closed) {

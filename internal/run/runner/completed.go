@@ -72,8 +72,8 @@ func checkSameInputs(
 	}
 	source := newSource(now, opts, exec)
 	data, err := source.Open()
-	if err != nil {
+	if err != nil || data.Match(&id) {
 		return err
 	}
-	return checkSameImages(&id, source, data, exec.profile().beginAnew)
+	return errOtherImages(&id, source, exec.profile().beginAnew)
 }

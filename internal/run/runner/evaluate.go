@@ -39,6 +39,9 @@ func evaluateStage(
 		}
 	}
 	if p.Scored() && !p.folder.Done(stageScore) {
+		if p.lacking != nil {
+			return e, p.lacking
+		}
 		models, err := scoredModels(p)
 		if err != nil {
 			return e, err
@@ -98,6 +101,9 @@ func trainModels(ctx context.Context, p *prepared, d *dispatcher, s *samples) er
 
 // realImages returns what trainings are compared with, where the images are declared public.
 func realImages(p *prepared) evaluate.Inputs {
+	if !p.Spec.Data.Public {
+		return evaluate.Inputs{Run: &p.Run}
+	}
 	return evaluate.Inputs{Run: &p.Run, Real: p.data.Train.Images, Test: p.test}
 }
 

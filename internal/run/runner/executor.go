@@ -42,9 +42,11 @@ type recordKeeper interface {
 	stateDir() (string, error)
 	// begun reports whether the ledger may know the run.
 	begun() bool
+	// recorded returns what the ledger knows of the run, whose identity may be nil.
+	recorded(id *rundir.Identity) (_ ledger.RunView, known bool)
 	// screen refuses images that other ledgers of this machine forbid the run.
 	screen(s *session, likenesses func(key []byte) ([]tags.Tag, error)) error
-	// newIdentity returns the identity of a run whose folder has none.
+	// newIdentity returns the identity of a run whose folder has none. data may be nil if the ledger knows the run.
 	newIdentity(s *session, data *rundata.Data) (*rundir.Identity, error)
 	// openLedger admits the run, or finds it admitted.
 	openLedger(ctx context.Context, p *prepared, o coordinator.Options) (*coordinator.Coordinator, error)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/dpsgd"
@@ -77,11 +78,16 @@ func (s *privateSteps) take(ctx context.Context, stage string, scored []byte) er
 // open starts the workers and opens the ledger, the first time that it is called.
 func (s *privateSteps) open(ctx context.Context) (*coordinator.Coordinator, error) {
 	if s.opened == nil {
-		workers, err := s.workers.start(ctx)
-		if err != nil {
-			return nil, err
+		var provide func(term uint64) (fleet.Fleet, error) // without images, released steps are only replayed
+		if s.data != nil {
+			workers, err := s.workers.start(ctx)
+			if err != nil {
+				return nil, err
+			}
+			provide = workers.Provide
 		}
-		if s.opened, err = openCoordinator(ctx, s.prepared, workers.Provide); err != nil {
+		var err error
+		if s.opened, err = openCoordinator(ctx, s.prepared, provide); err != nil {
 			return nil, err
 		}
 	}
@@ -97,21 +103,30 @@ func (s *privateSteps) close() {
 
 // newPhases pairs a stage's mechanisms with their learners and units.
 func newPhases(p *prepared, scored []byte) (phases []coordinator.Phase, _ []phase.Learner, _ error) {
-	units, heldOut := p.Split(p.data.Train.Images, p.data.Train.Units)
-	switch {
-	case scored != nil && p.data.Scored != nil:
-		units = p.data.Scored.Units
-	case scored != nil:
-		units = heldOut
-	}
+	units := countUnits(p, scored != nil)
 	mechanisms, learners, err := p.Learners(scored != nil, phase.Coordinator{TestMode: p.testMode(), Classifier: scored})
 	for i, m := range mechanisms {
-		phases = append(phases, coordinator.Phase{Mechanism: m, Examples: units.Len(), Learner: learners[i]})
+		phases = append(phases, coordinator.Phase{Mechanism: m, Examples: units, Learner: learners[i]})
 		if p.opts.intercept != nil {
 			phases[i].Learner = p.opts.intercept(m, learners[i])
 		}
 	}
 	return phases, learners, err
+}
+
+// countUnits returns how many units the fit, or else the score, samples from.
+func countUnits(p *prepared, score bool) int {
+	switch {
+	case p.data == nil:
+		return 0
+	case score && p.data.Scored != nil:
+		return p.data.Scored.Units.Len()
+	}
+	training, heldOut := p.Split(p.data.Train.Images, p.data.Train.Units)
+	if score {
+		return heldOut.Len()
+	}
+	return training.Len()
 }
 
 // runPhases takes phases to their end, and reports their progress. It returns the learners whose

@@ -20,28 +20,27 @@ import (
 	"github.com/dploda/dploda/internal/run/runplan"
 )
 
-// identify reads or makes the run's identity, refuses other images or another base than it began with,
-// and gives the plan the mechanisms that it was admitted with.
-func identify(s *session, source rundata.Source, data *rundata.Data) (*rundir.Identity, error) {
+// storedIdentity returns the identity of a run that has begun, and nil for a new one.
+func storedIdentity(s *session) (*rundir.Identity, error) {
 	id := new(rundir.Identity)
 	err := s.folder.ReadJSON(rundir.IdentityFile, id)
 	if errors.Is(err, fs.ErrNotExist) && s.Spec.Sites != nil {
 		err = recallIdentity(s, id)
 	}
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		id, err = s.exec.newIdentity(s, data)
-	case err == nil:
-		err = checkSameImages(id, source, data, s.exec.profile().beginAnew)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
 	}
-	if err != nil {
-		return nil, err
-	}
+	return id, err
+}
+
+// followIdentity gives the plan the mechanisms that the run was admitted with, and refuses another base
+// than it began with.
+func followIdentity(s *session, id *rundir.Identity) error {
 	if !id.Headroom {
 		s.DropHeadroom()
 	}
 	s.SelectByFirstImage = !id.UnitCoins
-	return id, checkSameBase(s.Plan, id)
+	return checkSameBase(s.Plan, id)
 }
 
 // draftIdentity returns a new run's identity without its id, and without device types unless the config names some.
@@ -52,6 +51,8 @@ func draftIdentity(resolved *runplan.Plan, data *rundata.Data) *rundir.Identity 
 		DataKey:         key,
 		Fingerprint:     data.Train.Fingerprint(key),
 		TestFingerprint: data.Scored.Fingerprint(key),
+		Inventory:       data.Train.Inventory(key),
+		TestInventory:   data.Scored.Inventory(key),
 		Base:            runplan.BaseDigest(resolved.Base) + resolved.EncoderHash(),
 		EncoderSettings: resolved.Encoder.Settings(),
 		Kinds:           slices.Sorted(slices.Values(resolved.Spec.Workers.Kinds)),
@@ -72,10 +73,7 @@ func storeIdentity(folder *rundir.Folder, id *rundir.Identity) error {
 	return folder.WriteFile(rundir.IdentityFile, content)
 }
 
-func checkSameImages(id *rundir.Identity, source rundata.Source, data *rundata.Data, beginAnew string) error {
-	if data.Match(id) {
-		return nil
-	}
+func errOtherImages(id *rundir.Identity, source rundata.Source, beginAnew string) error {
 	what := "the images, or their units,"
 	if source.Spec.Data.Annotations != nil {
 		what = "the images, their masks or boxes, or their units,"

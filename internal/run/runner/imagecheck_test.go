@@ -26,8 +26,8 @@ type verifier struct {
 	digest    [32]byte
 }
 
-func (v *verifier) RequireProof(challenge []byte, digest [32]byte) {
-	v.challenge, v.digest = challenge, digest
+func (v *verifier) RequireProof(challenge []byte, digests [][32]byte) {
+	v.challenge, v.digest = challenge, digests[0]
 }
 
 func TestTheProofCoversTheTestImages(t *testing.T) {

@@ -31,6 +31,7 @@ import (
 	"github.com/dploda/dploda/internal/run/runner/rundata"
 	"github.com/dploda/dploda/internal/run/runner/tasks"
 	"github.com/dploda/dploda/internal/run/runplan"
+	"github.com/dploda/dploda/internal/run/setup/admission"
 	"github.com/dploda/dploda/internal/run/statedir"
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/model/autoencoder"
@@ -100,8 +101,10 @@ func (l *local) job(p *prepared) (_ []byte, err error) {
 	spec := *p.Spec
 	spec.Base = cmp.Or(l.opts.Base, spec.Base)
 	spec.NameEncoder(runplan.EncoderFolder(p.Spec))
-	if spec.Data.Units, err = inputs.UnitFile(spec.Data, l.opts.Data); err != nil {
-		return nil, err
+	if p.data != nil {
+		if spec.Data.Units, err = inputs.UnitFile(spec.Data, l.opts.Data); err != nil {
+			return nil, err
+		}
 	}
 	job, err := newJob(p, &spec)
 	if err != nil {
@@ -117,7 +120,7 @@ func (l *local) job(p *prepared) (_ []byte, err error) {
 // this process share the result; worker processes find it in the cache.
 func (l *local) encodeImages(ctx context.Context, p *prepared) (*autoencoder.Latents, error) {
 	kept, processes := rundata.KeptIn(cacheDir(p.Spec, l.opts, l)), p.Spec.Workers.Processes
-	if p.Base.Autoencoder == nil || p.folder.Done(rundir.StageFinetune) || processes && kept.Folder == "" {
+	if p.Base.Autoencoder == nil || p.data == nil || p.folder.Done(rundir.StageFinetune) || processes && kept.Folder == "" {
 		return nil, nil
 	}
 	folder, err := inputs.Folder(p.Spec.Data, l.opts.Data)
@@ -161,6 +164,14 @@ func (l *local) stateDir() (string, error) {
 
 func (l *local) begun() bool {
 	return disk.Exists(l.opts.Out, rundir.IdentityFile) || disk.Exists(l.opts.Out, "stages", rundir.MarkAdmitted)
+}
+
+func (l *local) recorded(id *rundir.Identity) (ledger.RunView, bool) {
+	state, err := l.stateDir()
+	if id == nil || err != nil {
+		return ledger.RunView{}, false
+	}
+	return admission.SiteLedger(state).Run(id.RunID)
 }
 
 func (l *local) screen(s *session, likenesses func(key []byte) ([]tags.Tag, error)) error {

@@ -11,20 +11,21 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/run/evaluate/features"
 	"github.com/dploda/dploda/internal/run/runner/rundata"
-	"github.com/dploda/dploda/internal/run/setup/admission"
 	"github.com/dploda/dploda/internal/run/setup/forecast"
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
-// prepared is a run whose images are open and checked, and whose identity is fixed.
+// prepared is a run whose images, if it needs them, are open and checked, and whose identity is fixed.
 type prepared struct {
 	*session
 	source   rundata.Source
-	data     *rundata.Data
+	data     *rundata.Data     // nil in a run that goes on without its images
+	lacking  error             // why it does so although its score needs them
 	test     dataset.Dataset   // nil unless the images are declared public
 	features *features.Network // nil without evaluate.features
 	roster   *ledger.Roster    // nil in a run of one site
@@ -44,30 +45,72 @@ func prepareStage(ctx context.Context, s *session) (*prepared, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.obs.Stage("read the images")
-	source := newSource(s.Spec, s.opts, s.exec)
-	data, test, err := readImages(s, source)
-	if err != nil {
+	p := &prepared{session: s, source: newSource(s.Spec, s.opts, s.exec), features: network, roster: roster}
+	if p.identity, err = storedIdentity(s); err != nil {
 		return nil, err
 	}
-	identity, err := identify(s, source, data)
-	if err != nil {
+	need := needOfImages(s, p.identity)
+	if err := p.identify(need); err != nil {
+		return nil, err
+	}
+	if err := followIdentity(s, p.identity); err != nil {
 		return nil, err
 	}
 	if err := s.folder.Reconfigure(s.exec.storedConfig().Resolved()); err != nil {
 		return nil, err
 	}
-	dev, kinds, err := chooseDevices(s, identity)
-	if err != nil {
+	if p.dev, p.kinds, err = chooseDevices(s, p.identity); err != nil {
 		return nil, err
 	}
-	p := &prepared{s, source, data, test, network, roster, identity, dev, kinds}
-	if !s.folder.Done(rundir.StageFinetune) {
+	if need == needNow && !s.folder.Done(rundir.StageFinetune) {
 		if err := checkBeforeSpending(ctx, p); err != nil {
 			return nil, err
 		}
 	}
 	return p, ctx.Err()
+}
+
+// identify opens the images that the run needs, and gives a run without an identity one.
+func (p *prepared) identify(need need) (err error) {
+	if need == needNever {
+		p.obs.Note("the run's private steps are over, so it reads no image")
+		if p.identity == nil { // as on a coordinator that has joined since
+			p.identity, err = p.exec.newIdentity(p.session, nil)
+		}
+		return err
+	}
+	if err = p.openImages(); err == nil {
+		return nil
+	}
+	err = adviseClosing(err, p.session, p.identity)
+	if need == needNow || p.identity == nil {
+		return err
+	}
+	p.obs.Note("the private images are not as they were: the run makes its model and synthetic images, and stops before the score")
+	p.lacking = fmt.Errorf("%w: %w", ErrImagesNeeded, err)
+	return nil
+}
+
+// openImages reads the folder, and keeps the images that the run began with.
+func (p *prepared) openImages() error {
+	p.obs.Stage("read the images")
+	data, test, err := readImages(p.session, p.source)
+	if err != nil {
+		return err
+	}
+	if p.identity == nil {
+		if p.identity, err = p.exec.newIdentity(p.session, data); err != nil {
+			return err
+		}
+	}
+	if p.data, p.test = data.AsBegun(p.identity), test; p.data == nil {
+		return errOtherImages(p.identity, p.source, p.exec.profile().beginAnew)
+	}
+	if n := len(p.data.Train.Added()) + len(p.data.Scored.Added()); n > 0 {
+		p.opts.tellOwner([]string{fmt.Sprintf("the folder has gained %s since the run began, which goes on without them",
+			terminal.Count(n, "image"))})
+	}
+	return nil
 }
 
 func (p *prepared) runID() ledger.RunID { return ledger.RunID(p.identity.RunID) }
@@ -102,18 +145,14 @@ func checkStart(s *session) error {
 
 // checkClosed refuses --finish for a run that may still take private steps: only closing it ends them for good.
 func checkClosed(s *session) error {
-	state, err := s.exec.stateDir()
-	if err != nil {
-		return err
-	}
 	id, _ := rundir.ReadIdentity(s.opts.Out)
-	run, known := admission.SiteLedger(state).Run(id.RunID)
+	run, known := s.exec.recorded(&id)
 	if run.Closed {
 		return nil
 	}
 	remedy := "leave --finish out"
 	if known && s.Spec.Sites == nil {
-		remedy += fmt.Sprintf(", or first end its private steps for good with 'dploda ledger close %s'", run.Admit.Run)
+		remedy += fmt.Sprintf(", or first end its private steps for good with %s", closeCommand(run))
 	}
 	return fmt.Errorf("the run in %s has not begun to sample: %s", s.folder.Path(), remedy)
 }

@@ -102,9 +102,8 @@ func TestAMovedRunGoesOn(t *testing.T) {
 		seed       uint64
 		base, want string
 	}{
-		{3, "", "the images, or their units, are not those that this run began with"},
 		{2, other, "is not what it was when this run began"},
-		{2, "", ""},
+		{3, "", ""}, // only sampling is left, which reads no image
 	} {
 		if err := attempt(t.Context(), c.seed, c.base, nil); c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("images %d, base %q: %v, want %q", c.seed, c.base, err, c.want)

@@ -75,7 +75,7 @@ func remedyForOtherConfig(err error, folder string, spec *config.RunSpec) error 
 
 // remedyForBudget rewords a refusal by the budget, if an earlier run may make this one needless.
 func remedyForBudget(err error, p *prepared, state string) error {
-	if !errors.Is(err, ledger.ErrBudget) {
+	if !errors.Is(err, ledger.ErrBudget) || p.data == nil {
 		return err
 	}
 	view, parent := admission.SiteLedger(state), filepath.Dir(filepath.Clean(p.opts.Out))

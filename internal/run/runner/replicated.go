@@ -106,7 +106,7 @@ func (r *replicated) hire(_ context.Context, p *prepared, _ context.CancelCauseF
 // requireProof tells the cluster how workers prove that they hold the run's private images.
 func (r *replicated) requireProof(p *prepared, job crew.Job) error {
 	verifier, ok := r.replica.(crew.Verifier)
-	if !ok || p.Spec.Data.Public {
+	if !ok || p.Spec.Data.Public || p.data == nil { // without images no step is taken
 		return nil
 	}
 	key := crew.ChallengeKey(p.identity.DataKey)
@@ -114,7 +114,11 @@ func (r *replicated) requireProof(p *prepared, job crew.Job) error {
 	if err != nil {
 		return err
 	}
-	verifier.RequireProof(challenge, p.data.Answer(key))
+	digests := [][32]byte{p.data.Answer(key)}
+	if whole := p.data.Whole; whole != nil { // only the job tells a worker which images were added
+		digests = append(digests, whole.Answer(key))
+	}
+	verifier.RequireProof(challenge, digests)
 	return nil
 }
 
@@ -141,8 +145,12 @@ func (r *replicated) storedConfig() *config.RunSpec { return r.spec }
 func (r *replicated) stateDir() (string, error) { return r.state, nil }
 
 func (r *replicated) begun() bool {
-	_, known := r.replica.Store().View().Run(ledger.RunID(r.replica.RunID()))
+	_, known := r.recorded(nil)
 	return known
+}
+
+func (r *replicated) recorded(*rundir.Identity) (ledger.RunView, bool) {
+	return r.replica.Store().View().Run(ledger.RunID(r.replica.RunID()))
 }
 
 func (r *replicated) screen(s *session, likenesses func(key []byte) ([]tags.Tag, error)) error {
@@ -164,7 +172,7 @@ func (r *replicated) newIdentity(s *session, data *rundata.Data) (*rundir.Identi
 	if err := json.Unmarshal(content, id); err != nil {
 		return nil, err
 	}
-	if !data.Match(id) {
+	if data != nil && data.AsBegun(id) == nil {
 		return nil, errors.New("the images here, or their units, are not those of the other coordinators: " +
 			"every node must read the same data")
 	}
@@ -262,8 +270,11 @@ func (r *replicated) deliverRefusal(folder *rundir.Folder, err error, private *o
 // deliverRemarks logs the remarks on images that are declared public. The ledger has admitted them,
 // and so knows none of them as private.
 func (r *replicated) deliverRemarks(p *prepared) {
+	if !p.Spec.Data.Public {
+		return
+	}
 	opened, ok := p.data.Train.Images.(*dataset.Opened)
-	if !ok || !p.Spec.Data.Public {
+	if !ok {
 		return
 	}
 	for _, remark := range opened.Remarks(p.data.Train.Units) {

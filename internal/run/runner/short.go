@@ -36,14 +36,10 @@ func finishShort(r *runplan.Plan, run ledger.RunView, name string, l phase.Learn
 	case !spends:
 		return !phaseOf(r, name).Dispensable, nil
 	}
-	end := fmt.Sprintf("'dploda ledger close %s'", run.Admit.Run)
-	if own.Mechanism.Joint() {
-		end = "'dploda sites withdraw CONFIG', which also tells the sites that still wait"
-	}
 	return false, fmt.Errorf("phase %s ended short, after %d of %d steps, because crashes or a restore used up its "+
 		"charges. That is too little for a useful result, so the run stops before it spends more: return the rest of "+
 		"its budget with %s. Then begin a new run, or start this one again for the model of what it has released",
-		name, own.Commits, own.Mechanism.Steps, end)
+		name, own.Commits, own.Mechanism.Steps, closeCommand(run))
 }
 
 func released(p ledger.PhaseView) bool { return p.Commits > 0 }

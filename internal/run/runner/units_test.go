@@ -112,11 +112,10 @@ func TestARunThatCountedAPersonTwice(t *testing.T) {
 	} {
 		print := dataset.Fingerprint(r.identity.DataKey, r.data.Train.Images, began.units)
 		r.identity.Fingerprint = print[:]
-		if err := storeIdentity(r.folder, r.identity); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := identify(r.session, rundata.Source{Spec: r.Spec}, r.data); (err == nil) != (began.want == "") || err != nil && !strings.Contains(err.Error(), began.want) {
-			t.Errorf("got %v, want %s", err, began.want)
+		r.identity.Inventory = r.data.Train.Inventory(r.identity.DataKey)
+		err := errOtherImages(r.identity, rundata.Source{Spec: r.Spec}, "begin anew")
+		if goesOn := r.data.AsBegun(r.identity) != nil; goesOn != (began.want == "") || !strings.Contains(err.Error(), began.want) {
+			t.Errorf("it goes on: %v, or is told %v; want %s", goesOn, err, began.want)
 		}
 	}
 }

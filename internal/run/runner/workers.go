@@ -110,22 +110,27 @@ func (w *workerPool) measure(timings *rundir.Timings, stage string) (stop func()
 
 // newJob describes a run to its workers, with its config as they are to read it.
 func newJob(p *prepared, spec *config.RunSpec) (crew.Job, error) {
+	job := crew.Job{
+		Config:        string(spec.Resolved()),
+		BaseHash:      runplan.BaseDigest(p.Base) + p.EncoderHash(),
+		Threads:       spec.Workers.Threads,
+		Public:        spec.Data.Public,
+		Domain:        spec.Privacy.Domain,
+		Mechanisms:    p.Mechanisms,
+		Contributions: tasks.ContributionVersion(p.Mechanisms, p.identity.UnitCoins),
+		Trained:       p.Base.Autoencoder != nil && p.folder.Done(rundir.StageFinetune),
+		NoImages:      p.data == nil,
+	}
+	if job.NoImages {
+		return job, nil
+	}
+	job.DataKey = p.identity.DataKey
+	job.Fingerprint = p.data.Train.Sequence(job.DataKey) // with the order: the shares of a step are numbers of units
+	job.TestFingerprint = p.data.Scored.Sequence(job.DataKey)
+	job.Added, job.TestAdded = p.data.Train.Added(), p.data.Scored.Added()
 	folder, err := inputs.Folder(p.Spec.Data, p.opts.Data)
-	key := p.identity.DataKey
-	return crew.Job{
-		Config:          string(spec.Resolved()),
-		Data:            folder,
-		BaseHash:        runplan.BaseDigest(p.Base) + p.EncoderHash(),
-		Threads:         spec.Workers.Threads,
-		Public:          spec.Data.Public,
-		Domain:          spec.Privacy.Domain,
-		DataKey:         key,
-		Fingerprint:     p.data.Train.Sequence(key), // with the order: the shares of a step are numbers of units
-		TestFingerprint: p.data.Scored.Sequence(key),
-		Mechanisms:      p.Mechanisms,
-		Contributions:   tasks.ContributionVersion(p.Mechanisms, p.identity.UnitCoins),
-		Trained:         p.Base.Autoencoder != nil && p.folder.Done(rundir.StageFinetune),
-	}, err
+	job.Data = folder
+	return job, err
 }
 
 // dispatcher deals the pieces of one stage to the workers, and keeps their partial results.

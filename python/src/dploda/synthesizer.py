@@ -8,6 +8,7 @@ import re
 import secrets
 import shutil
 import sys
+import warnings
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from typing import Any
@@ -427,17 +428,21 @@ class Synthesizer:
     def _run(self, spec: config.Config, folder: Path) -> None:
         """Carries out, resumes or confirms the run. The program compares pixels, labels and units with its own, in any order."""
         args = [*flags({"out": self._workspace.run, "data": folder, "page": "off", "device": self.device}), *self._site]
+        finished, begun, resumed = self._workspace.finished(), self._workspace.begun(), False
         try:
-            if self._workspace.finished():
+            if not finished:
+                self._call("run", self._workspace.config, *args)
+                resumed = begun
+            if finished or resumed:
                 # Of a complete run it reads the images only if the config names another place than it did. --data overrides that place.
                 config.write(path := self._workspace.folder / "confirm.yaml", config.merge(spec, {"data": {"folder": secrets.token_hex()}}))
                 query("run", path, *args)
-            else:
-                self._call("run", self._workspace.config, *args)
         except Error as error:
-            if OTHER_IMAGES in str(error):
+            if OTHER_IMAGES not in str(error):
+                raise
+            if not resumed:
                 raise self._workspace.changed("data (pixels, labels or groups)") from None
-            raise
+            warnings.warn(f"{self.name!r} has finished with the data that its run began with, which differ from those given now", stacklevel=3)
 
     def _domains(self) -> list[dict[str, Any]]:
         try:

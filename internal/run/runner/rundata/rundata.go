@@ -29,6 +29,7 @@ type Source struct {
 type Set struct {
 	Images dataset.Dataset
 	Units  *dataset.Units
+	added  []int
 }
 
 // Data is all that a run's private phases read.
@@ -37,6 +38,8 @@ type Data struct {
 	// Scored holds the folder's test images in a run with score.test_images, and is nil otherwise.
 	// They are as private as the training images, and only the score reads them.
 	Scored *Set
+	// Whole also has the images that the folder has gained since the run began; nil if there are none.
+	Whole *Data
 }
 
 // Open reads the images of the private phases, and their units.
@@ -53,7 +56,7 @@ func (s Source) Open() (*Data, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Data{Set{images, units}, scored}, nil
+	return &Data{Train: Set{Images: images, Units: units}, Scored: scored}, nil
 }
 
 // OpenTest reads the folder's test images.
@@ -80,11 +83,14 @@ func (s Source) OpenScored() (*Set, error) {
 	if err != nil {
 		return nil, fmt.Errorf("score.test_images: %w", err)
 	}
-	return &Set{images, units}, nil
+	return &Set{Images: images, Units: units}, nil
 }
 
-// Sets returns the training images and, if there are any, the scored ones.
+// Sets returns the training images and, if there are any, the scored ones. Nil data have none.
 func (d *Data) Sets() []dataset.Dataset {
+	if d == nil {
+		return nil
+	}
 	if d.Scored == nil {
 		return []dataset.Dataset{d.Train.Images}
 	}

@@ -80,13 +80,20 @@ func (w *Provider) holdImages(source rundata.Source, j crew.Job) (_ *rundata.Dat
 	}
 	const differ = "this worker's %s or their units are not the coordinator's: " +
 		"every worker must read the same data, in files of the same names"
-	if !bytes.Equal(held.Train.Sequence(j.DataKey), j.Fingerprint) {
+	var unread error
+	held.Scored, unread = source.OpenScored()
+	same := func(s *rundata.Set, fingerprint []byte) bool { return bytes.Equal(s.Sequence(j.DataKey), fingerprint) }
+	grown := j.Added != nil || j.TestAdded != nil
+	if grown && !(same(&held.Train, j.Fingerprint) && same(held.Scored, j.TestFingerprint)) { // its copy may not have grown
+		whole := held.Data
+		held = heldImages{Data: *whole.Without(j.Added, j.TestAdded), key: key}
+	}
+	switch {
+	case !same(&held.Train, j.Fingerprint):
 		return nil, fmt.Errorf(differ, "images")
-	}
-	if held.Scored, err = source.OpenScored(); err != nil {
-		return nil, err
-	}
-	if !bytes.Equal(held.Scored.Sequence(j.DataKey), j.TestFingerprint) {
+	case unread != nil:
+		return nil, unread
+	case !same(held.Scored, j.TestFingerprint):
 		return nil, fmt.Errorf(differ, "test images")
 	}
 	held.matched = true

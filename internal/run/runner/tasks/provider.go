@@ -93,11 +93,12 @@ func (w *Provider) NewOn(kind string, content []byte) (map[string]worker.Task, e
 }
 
 // jobHash is the same whoever leads: each leader may have the private images in another place,
-// and the fingerprint says which they are.
+// or among others, and the fingerprint says which they are.
 func jobHash(j crew.Job) [sha256.Size]byte {
 	if !j.Pretrain && !j.Public {
 		j.Data = ""
 	}
+	j.Added, j.TestAdded = nil, nil
 	content, _ := json.Marshal(j) // it was read from JSON: never fails
 	return sha256.Sum256(content)
 }
@@ -146,15 +147,18 @@ func (w *Provider) newTasks(ctx context.Context, j crew.Job) (map[string]worker.
 		return nil, fmt.Errorf("the job has %d phases on private images, its config %d", len(j.Mechanisms), len(r.Mechanisms))
 	}
 	followJob(r, j)
+	f := &Factory{Plan: r, Device: choice.For(j.Kind).Device, Threads: cmp.Or(j.Threads, runtime.NumCPU())}
+	if j.NoImages {
+		w.held = heldImages{}
+		return f.Tasks()
+	}
 	source := workerSource(spec, j.Data, j.Kept)
-	data, err := w.holdImages(source, j)
-	if err != nil {
+	if f.Data, err = w.holdImages(source, j); err != nil {
 		return nil, err
 	}
-	f := &Factory{Plan: r, Data: data, Device: choice.For(j.Kind).Device, Threads: cmp.Or(j.Threads, runtime.NumCPU())}
 	if !j.Trained {
 		e := rundata.Encoding{Plan: r, Device: f.Device, Threads: f.Threads, Kept: source.Reader.Kept, Folder: j.Data}
-		if f.Latents, err = e.Latents(ctx, data.Train.Images); err != nil {
+		if f.Latents, err = e.Latents(ctx, f.Data.Train.Images); err != nil {
 			return nil, err
 		}
 	}

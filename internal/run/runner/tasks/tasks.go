@@ -33,7 +33,7 @@ const (
 // Factory makes the tasks of a run's phases.
 type Factory struct {
 	*runplan.Plan
-	Data    *rundata.Data
+	Data    *rundata.Data        // nil in a run that takes no more steps
 	Latents *autoencoder.Latents // of the training images; nil where the network sees pixels, or has been trained
 	Device  device.Device
 	Threads int
@@ -41,13 +41,19 @@ type Factory struct {
 
 // Tasks returns a worker's tasks, by phase.
 func (f *Factory) Tasks() (map[string]worker.Task, error) {
-	train := f.Data.Train
+	var train rundata.Set
+	if f.Data != nil {
+		train = f.Data.Train
+	}
 	benchmark := benchmarkTask{Plan: f.Plan, dev: f.Device, threads: f.Threads, measured: map[string]float64{}}
 	tasks := map[string]worker.Task{
 		PhasePostProcess:    &postProcessTask{factory: f},
 		PhaseSample:         &sampleTask{factory: f},
 		PhaseEvaluate:       evaluateTask(&f.Run, phase.Worker{Data: train.Images, Device: f.Device, Threads: f.Threads}),
 		wire.BenchmarkPhase: benchmark,
+	}
+	if f.Data == nil {
+		return tasks, nil
 	}
 	training, heldOut := f.Split(train.Images, train.Units)
 	for p, m := range f.Releases() {

@@ -1,0 +1,104 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/run/runner/tasks"
+	"github.com/dploda/dploda/internal/run/setup/admission"
+	"github.com/dploda/dploda/internal/run/statedir"
+	"github.com/dploda/dploda/internal/system/disk"
+	"github.com/dploda/dploda/pipeline/privacy"
+)
+
+func TestAScoredRunGoesAsFarAsItCanWithoutItsImages(t *testing.T) {
+	t.Parallel()
+	spec := tinySpec(t, "batch: 16", "batch: 36", "evaluate:", "score: {held_out: 0.4, epsilon: 3}\nevaluate:")
+	o := onPrivate(t, tinyImages(t, 60, 2))
+	ctx, end := context.WithCancel(t.Context())
+	if _, err := Run(ctx, spec, o, &stopped{end: end}); !errors.Is(err, context.Canceled) {
+		t.Fatal(err)
+	}
+	must(t, os.RemoveAll(o.Data))
+	id := admission.SiteLedger(o.State).Runs[0].Admit.Run.String()
+	for range 2 { // after the classifier, and before any stage
+		if _, err := Run(t.Context(), spec, o, nil); err == nil || !strings.Contains(inputs.ForOwner(err), "dploda ledger close "+id) {
+			t.Fatal(err)
+		}
+	}
+	if !disk.Exists(o.Out, "share", "samples.npz") {
+		t.Error("the synthetic images have waited for the score")
+	}
+	must(t, statedir.CloseRun(o.State, id))
+	_, err := Run(t.Context(), spec, o, nil)
+	must(t, err)
+	_, err = privacy.Verify(filepath.Join(o.Out, "share", "privacy.json"), "")
+	must(t, err)
+}
+
+// patients is a folder with two images of each of 12 patients, one of which is the same test card, and a run on it.
+func patients(t *testing.T) (_ *config.RunSpec, _ RunOptions, write func(patient, name string, shade int)) {
+	o := RunOptions{Out: t.TempDir(), State: t.TempDir(), Data: t.TempDir()}
+	_, err := statedir.RegisterDomain(o.State, statedir.DomainSpec{Name: "tiny", Epsilon: 9, Delta: 1e-5, Unit: "group", Adjacency: config.AddRemove})
+	must(t, err)
+	write = func(patient, name string, shade int) {
+		path := filepath.Join(o.Data, patient, name+".pgm")
+		must(t, os.MkdirAll(filepath.Dir(path), 0o700))
+		must(t, os.WriteFile(path, fmt.Appendf(nil, "P2 2 2 255 0 255 90 %d\n", shade), 0o600))
+	}
+	for i := range 12 {
+		patient := fmt.Sprintf("%c/p%d", 'a'+i%3, 10+i)
+		write(patient, "scan", 10+9*i)
+		write(patient, "card", 0)
+	}
+	const data = "kind: folder, paths: CLASS/*/*, unit_folder: 1, copies: once, transform: {resize: [8, 8]}"
+	return tinySpec(t, "kind: idx", data, "nominal_size: 60", "nominal_size: 12", "batch: 16", "batch: 12",
+		"[noise]", "[noise, copies, people]"), o, write
+}
+
+func TestAnUnfinishedRunKeepsToTheImagesThatItBeganWith(t *testing.T) {
+	t.Parallel()
+	spec, o, write := patients(t)
+	ctx, end := context.WithCancel(t.Context())
+	if _, err := Run(ctx, spec, o, &stopAt{step: 1, end: end}); !errors.Is(err, context.Canceled) {
+		t.Fatal(err)
+	}
+	write("a/p00", "card", 0) // a new patient, who comes first and has an image of all the others
+	write("a/p00", "scan", 3)
+	write("a/p01", "card", 0) // a copy of p13, which is counted in its place
+	write("a/p01", "scan", 37)
+	write("b/p11", "later", 5)
+	must(t, os.Rename(filepath.Join(o.Data, "c/p12/scan.pgm"), filepath.Join(o.Data, "c/p12/renamed.pgm")))
+
+	write("a/p10", "scan", 7)
+	if _, err := Run(t.Context(), spec, o, nil); err == nil || !strings.Contains(err.Error(), "dploda ledger close") {
+		t.Fatalf("with an image that has changed: %v", err)
+	}
+	write("a/p10", "scan", 10)
+
+	p := preparedRun(t, spec, tinyImages(t, 3, 2))
+	p.opts, p.source = o, newSource(spec, o, newExecutor(spec, o))
+	*p.identity, _ = rundir.ReadIdentity(o.Out)
+	must(t, p.openImages())
+	if images, units := p.data.Train.Images.Len(), p.data.Train.Units.Len(); images != 24 || units != 12 {
+		t.Errorf("it reads %d images of %d patients", images, units)
+	}
+	job, err := jobOf(p)
+	must(t, err)
+	_, err = new(tasks.Provider).New(job) // a worker of its own process, which compares the images and their order
+	must(t, err)
+
+	report, err := Run(t.Context(), spec, o, nil)
+	must(t, err)
+	if report.Steps != spec.Finetune.Steps {
+		t.Error(report.Summary(o.Out))
+	}
+}
