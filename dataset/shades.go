@@ -57,13 +57,14 @@ func summarize(p codec.Image) summary {
 // tone is what Shades counts of one image.
 type tone struct {
 	Deep, Transparent, Colourless, Light bool
-	Hounsfield, Partial                  bool
+	Hounsfield, Inverted, Partial        bool
 	Values                               int    // Traits.Values
 	Flat                                 string // what hardly more than one shade looks like; "" for more
 }
 
 func toneOf(p codec.Image) tone {
-	s := tone{Deep: p.Levels != nil, Transparent: p.C == 4, Partial: p.Partial, Hounsfield: isHounsfield(p), Values: fewValues(p)}
+	s := tone{Deep: p.Levels != nil, Transparent: p.C == 4, Partial: p.Partial, Hounsfield: isHounsfield(p), Values: fewValues(p),
+		Inverted: p.Levels != nil && p.Levels.Inverted}
 	plane := len(p.Pix) / p.C
 	s.Colourless = p.C >= 3 && bytes.Equal(p.Pix[:plane], p.Pix[plane:2*plane]) && bytes.Equal(p.Pix[:plane], p.Pix[2*plane:3*plane])
 	if s.Light = s.Transparent && isLight(p); s.Deep || p.H*p.W < leastToSee {

@@ -44,7 +44,7 @@ func (k Known) summaries(l *layout.Listing) iter.Seq2[datadir.File, summarized] 
 }
 
 func (k Kept) openSummaries(l *layout.Listing) *summaryCache {
-	key := cacheKey(fmt.Sprintf("survey 4 of %q", l.Where)) // the number changes with summarize
+	key := cacheKey(fmt.Sprintf("survey 5 of %q", l.Where)) // the number changes with summarize
 	s := &summaryCache{key: key, file: k.file(key), now: map[cache.ID]summary{}}
 	if gob.NewDecoder(bytes.NewReader(s.file.Load())).Decode(&s.before) != nil {
 		s.before = nil

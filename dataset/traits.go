@@ -10,13 +10,14 @@ type Traits struct {
 	Transparent   bool
 	Light         bool // it is transparent, and its opaque part would hardly show on white
 	Hounsfield    bool // it is a CT slice
+	Inverted      bool // it is deep, and its lowest value is white
 	Values        int  // how many different ones it has, if it is grey and they are as few as a mask's; else 0
 }
 
 func (p summary) traits(name string, class int) Traits {
 	t := p.Tone
 	return Traits{Name: name, Class: class, Height: p.H, Width: p.W, Colour: p.Colours == 3 && !t.Colourless, Deep: t.Deep, Transparent: t.Transparent, Light: t.Light,
-		Hounsfield: t.Hounsfield, Values: t.Values}
+		Hounsfield: t.Hounsfield, Inverted: t.Inverted, Values: t.Values}
 }
 
 // ByUnit groups the images that the survey gave to Known.Each into their units.

@@ -36,6 +36,7 @@ func (f *draftFlags) register(cmd *cobra.Command) {
 	flags.Lookup("unit-column").Usage = "the column of --units, or else of --table, that names the units (data.unit_column)"
 	flags.StringVar(&f.CropMargins, "crop-margins", "", "percentages to cut off every image at its top, bottom, left or right, such as top=12,left=5 (data.transform.crop_margins)")
 	flags.StringVar(&f.Window, "window", "", "for images of more than 8 bits, the range of values from black to white, such as 0..4095 (data.transform.window)")
+	flags.StringVar(&f.Photometric, "photometric", "", "MONOCHROME1 if the lowest value of a fixed --window is white, or else MONOCHROME2 (data.transform.photometric)")
 	flags.StringVar(&f.Background, "background", "", "what lies behind transparent pixels: white or black (data.transform.background)")
 	flags.StringVar(&f.ScoreOn, "score-on", "", "on which private images the run's classifier is scored: test, the folder's test images, or held-out, a part of the others (default: test, if there are enough)")
 	flags.StringVar(&f.SkipChecks, "skip-checks", "", "checks that only warn, separated by commas: blank, nominal_size, empty_class, unit_names, grouping, people, copies, masks, scouts, delta, noise (data.skip_checks)")

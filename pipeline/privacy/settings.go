@@ -17,6 +17,7 @@ type Settings struct {
 	Cohort int `json:"cohort,omitempty"`
 	// The others are keys of data.transform.
 	Window      string `json:"window,omitempty"`
+	Photometric string `json:"photometric,omitempty"`
 	Background  string `json:"background,omitempty"`
 	Resize      []int  `json:"resize,omitempty"`
 	Crop        []int  `json:"crop,omitempty"`
@@ -46,7 +47,7 @@ have been chosen by looking at the images and their labels. They have no noise, 
 {{end}}{{if .RegionKinds}}    regions:    {{template "names" .RegionKinds}} ({{if .RegionBoxes}}boxes{{else}}masks{{end}})
 {{end}}    colour:     {{if eq .Channels 1}}grey{{else}}RGB{{end}}
     size:       {{.Height}}x{{.Width}} (height x width)
-{{with .Window}}    window:     {{.}}
+{{with .Window}}    window:     {{.}}{{with $.Settings.Photometric}} ({{.}}){{end}}
 {{end}}{{with .Background}}    background: {{.}}
 {{end}}{{with .CropMargins}}    cut off:    {{.}} (percent)
 {{end}}{{with .Resize}}    scaled to:  {{index . 0}}x{{index . 1}}

@@ -47,8 +47,12 @@ type Sampled struct {
 	// Extrapolated says that the released counts cannot tell whether any real image of a drawn class meets Where.
 	Extrapolated bool `json:"extrapolated,omitempty"`
 
-	// Window are the original values of black and white, in a sampling with 16 bits whose run states these.
+	// Window are the lowest and the highest original value, in a sampling with 16 bits whose run states these.
 	Window []int `json:"window,omitempty"`
+	// Inverted says that the window's lower end is white, as in MONOCHROME1.
+	Inverted bool `json:"inverted,omitempty"`
+	// PNGShades is how many shades the files of png16 have at least; a stored sampling has only the window's whole numbers.
+	PNGShades int `json:"png16_shades,omitempty"`
 
 	// Regions are of a run with masks or boxes. Every image has the kinds that are true in WhereKinds, and lacks those that are false.
 	Regions    regions.Schema  `json:"regions,omitzero"`

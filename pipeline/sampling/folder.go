@@ -73,7 +73,7 @@ func (f *sampling) settle(s results.Sampled, opts SampleOptions) (*results.Sampl
 		s.Sample, s.Turn, s.Seed, s.Counts, s.Formats = known.Sample, known.Turn, known.Seed, known.Counts, known.Formats
 		s.Where, s.Proportional, s.Extrapolated = known.Where, known.Proportional, known.Extrapolated
 		s.WhereKinds = known.WhereKinds
-		s.Window = known.Window
+		keepLevels(&s, known)
 	}
 	if err := f.extend(known, opts.Proportions == ProportionsReleased); err != nil {
 		return nil, err
@@ -95,11 +95,11 @@ func (f *sampling) extend(known *results.Sampled, proportional bool) error {
 	f.Formats = slices.Compact(slices.Sorted(slices.Values(slices.Concat(f.Formats, known.Formats))))
 	if known.Sample.Unrounded {
 		f.Sample.Unrounded = true
-		f.Window = known.Window
+		keepLevels(f.Sampled, known)
 	}
 	was := *known
 	was.Sample.Unrounded = f.Sample.Unrounded
-	was.Window = f.Window
+	keepLevels(&was, f.Sampled)
 	was.Complete, was.Formats, was.Sample.Images, was.Extrapolated = false, f.Formats, f.Sample.Images, f.Extrapolated
 	fewer := f.Sample.Images < known.Sample.Images
 	if fewer || extendCounts(f.Sampled, known, proportional) {

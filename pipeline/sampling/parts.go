@@ -172,6 +172,9 @@ func writeRegions(staging string, l images.Layout, s *results.Sampled) error {
 func (f *sampling) writeCard(staging string, g *sampler.Generator) error {
 	card := results.DatasetCard{Run: f.Run, TestMode: f.TestMode, Classes: f.Classes, Label: g.Class, Origins: f.Origins(), Public: f.PublicImages, Notes: append(g.Notes(), f.Conditions()...)}
 	card.Metadata, card.Regions, card.Proportional = g.Metadata(), f.Regions, f.Proportional
+	if f.Sample.Unrounded {
+		card.Notes = append(card.Notes, aboutLevels(f.Sampled))
+	}
 	if slices.Contains(f.Formats, FormatParquet) {
 		card.Parquet = parquetFile
 	} else if !slices.Contains(f.Formats, FormatFolder) {

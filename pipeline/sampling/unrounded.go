@@ -30,63 +30,80 @@ func (m *sharedModel) planUnrounded(s *results.Sampled) error {
 		return nil
 	}
 	s.Sample.Unrounded = true
-	window, err := m.window()
-	if low, high, ok := window.Values(); ok && low < high {
-		s.Window = []int{low, high}
+	t, err := m.transform()
+	if low, high, ok := t.Window.Values(); ok && low < high {
+		s.Window, s.Inverted, s.PNGShades = []int{low, high}, t.Photometric == config.Monochrome1, pngShades
 	}
 	return err
 }
 
-// window returns data.transform.window as the statement declares it. A run in test mode has only its config.
-func (m *sharedModel) window() (config.Window, error) {
+// The fewest shades in a file. The originals within a narrow window may have had fractions, so these are stored too.
+// Only DICOM can say so itself, and a PNG file keeps the plain values where they show enough, as for the brain's 0..80.
+const dicomShades, pngShades = 256, 64
+
+// keepLevels gives s the values of 16 bits that another sampling has.
+func keepLevels(s, other *results.Sampled) {
+	s.Window, s.Inverted, s.PNGShades = other.Window, other.Inverted, other.PNGShades
+}
+
+// transform returns the window as the statement declares it. A run in test mode has only its config.
+func (m *sharedModel) transform() (none config.Transform, _ error) {
 	s, err := results.ReadStatement(m.share)
 	if err == nil && s.Settings != nil {
-		return config.Window(s.Settings.Window), nil
+		return config.Transform{Window: config.Window(s.Settings.Window), Photometric: s.Settings.Photometric}, nil
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return "", err
+		return none, err
 	}
 	run := filepath.Dir(m.share)
 	if !disk.Exists(run, "run.json") {
-		return "", nil
+		return none, nil
 	}
 	spec, err := config.ReadRun(filepath.Join(run, "config.yaml"))
 	if err != nil {
-		return "", err
+		return none, err
 	}
-	return spec.Data.Transform.Window, nil
+	return spec.Data.Transform, nil
 }
 
-func levelsOf(s *results.Sampled) images.Levels {
+func levelsOf(s *results.Sampled, shades int) images.Levels {
 	if len(s.Window) != 2 {
 		return images.FullRange
 	}
-	return images.LevelsOf(s.Window[0], s.Window[1])
+	l := images.LevelsOf(s.Window[0], s.Window[1], shades)
+	if s.Inverted {
+		l.Black, l.White = l.White, l.Black
+	}
+	return l
 }
 
 // aboutLevels says what the values in the files of 16 bits mean.
 func aboutLevels(s *results.Sampled) string {
-	l := levelsOf(s)
-	switch {
-	case s.Window == nil:
+	if s.Window == nil {
 		return "The 16-bit values go from 0 for black to 65535 for white, since the run states no range of original values."
-	case l.Slope == 1 && l.Intercept == 0:
-		return fmt.Sprintf("The 16-bit values are the original ones, within the window %d..%d.", s.Window[0], s.Window[1])
 	}
-	return fmt.Sprintf("The original values, within the window %d..%d, are %.10g × a 16-bit value %+.10g. DICOM files say so.",
-		s.Window[0], s.Window[1], l.Slope, l.Intercept)
+	l, window := levelsOf(s, s.PNGShades), fmt.Sprintf("the window %d..%d", s.Window[0], s.Window[1])
+	text := fmt.Sprintf("The 16-bit values are the original ones, within %s.", window)
+	if !l.Plain() {
+		text = fmt.Sprintf("The original values, within %s, are %.10g × a value in png16/ %+.10g. Grey DICOM files have their own rescale.",
+			window, l.Slope, l.Intercept)
+	}
+	if s.Inverted {
+		text += " The lowest is white, as in MONOCHROME1, so png16/ looks like a negative of images/."
+	}
+	return text
 }
 
 // createUnrounded begins the folder of a format of 16 bits.
 func createUnrounded(path string, l images.Layout, s *results.Sampled) (images.Writer, error) {
-	levels := levelsOf(s)
 	words := func(image []uint8) images.Words { return images.Words{C: l.C, H: l.H, W: l.W, Pix: image} }
 	if filepath.Base(path) == png16Folder {
-		encoder := images.NewEncoder()
+		encoder, levels := images.NewEncoder(), levelsOf(s, s.PNGShades)
 		return images.CreateFolderOf(path, l, ".png", func(_ int, image []uint8) ([]byte, error) {
 			return encoder.EncodeWords(words(image), levels)
 		})
 	}
+	levels := levelsOf(s, dicomShades)
 	return images.CreateFolderOf(path, l, ".dcm", func(i int, image []uint8) ([]byte, error) {
 		return dicomfile.Encode(dicomfile.Image{
 			Words: words(image), Levels: levels, Run: s.RunID, Index: i, Class: l.Classes[l.Label(i)],

@@ -67,19 +67,26 @@ func TestSixteenBitsAreTheSameImagesUnrounded(t *testing.T) {
 func TestAStatedWindowGivesTheOriginalValues(t *testing.T) {
 	t.Parallel()
 	r := tinyShare(t, asLoRA, true)
-	for window, want := range map[string][2]uint32{"1000..1400": {1000, 1400}, "-160..240": {32608, 33008}} {
-		statement := fmt.Appendf(nil, `{"format": 2, "settings_declared_public": {"window": %q}}`, window)
+	for window, want := range map[string][2]float64{
+		"1000..1400": {1000, 1400}, "-160..240": {32608, 33008}, "0..80": {0, 80}, "0..5": {0, 500},
+		"1000..1400 MONOCHROME1": {1400, 1000},
+	} {
+		window, photometric, _ := strings.Cut(window, " ")
+		statement := fmt.Appendf(nil, `{"format": 2, "settings_declared_public": {"window": %q, "photometric": %q}}`, window, photometric)
 		must(t, os.WriteFile(filepath.Join(r.share, results.StatementFile), statement, 0o644))
 		opts := r.options(t, 1)
 		opts.Formats = []string{FormatPNG16, FormatFolder}
 		_, err := Sample(t.Context(), opts, nil)
 		must(t, err)
+		if card := contents(t, opts.Out)[results.DatasetCardFile]; strings.Contains(card, "32768") != (window == "-160..240") {
+			t.Errorf("window %s has the card %s", window, card)
+		}
 		bytes, words := decodePNG(t, opts.Out, imagesFolder, "a", "000000.png"), decodePNG(t, opts.Out, png16Folder, "a", "000000.png")
 		for x := range bytes.Bounds().Dx() {
 			coarse, _, _, _ := bytes.At(x, 0).RGBA()
 			fine, _, _, _ := words.At(x, 0).RGBA()
-			// A byte is 400/255 values wide.
-			if expected := float64(want[0]) + float64(coarse*(want[1]-want[0]))/65535; math.Abs(float64(fine)-expected) > 1.3 {
+			halfAByte := math.Abs(want[1]-want[0]) / 510
+			if expected := want[0] + float64(coarse)*(want[1]-want[0])/65535; math.Abs(float64(fine)-expected) > halfAByte+0.5 {
 				t.Fatalf("window %s: pixel %d is %d, want about %.1f", window, x, fine, expected)
 			}
 		}

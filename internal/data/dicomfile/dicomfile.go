@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/big"
+	"math/bits"
 	"slices"
 	"strconv"
 
@@ -31,7 +32,7 @@ type Image struct {
 	Class  string
 }
 
-// Encode returns the image's file. It holds no date, and its UIDs follow from its content: the same image gives
+// Encode returns the image's file. It holds no real date, and its UIDs follow from its content: the same image gives
 // the same bytes, and another image other UIDs.
 func Encode(m Image) ([]byte, error) {
 	content := sha256.Sum256(fmt.Appendf(slices.Clone(m.Pix), "%s %d %q %v", m.Run, m.Index, m.Class, m.Levels))
@@ -53,11 +54,13 @@ func Encode(m Image) ([]byte, error) {
 	e.text(tag.PatientID, patient)
 	e.text(tag.Modality, "OT")
 	e.text(tag.StudyID, strconv.Itoa(m.Index))
+	e.text(tag.StudyDate, "19000101") // a DICOMDIR takes no study without both
+	e.text(tag.StudyTime, "000000")
 	e.text(tag.SeriesNumber, "1")
 	e.text(tag.InstanceNumber, "1")
 	e.text(tag.ImageComments, m.Class)
 	for _, unknown := range []tag.Tag{ // which the standard requires, if only empty
-		tag.StudyDate, tag.StudyTime, tag.AccessionNumber, tag.ReferringPhysicianName, tag.PatientBirthDate,
+		tag.AccessionNumber, tag.ReferringPhysicianName, tag.PatientBirthDate,
 		tag.PatientSex, tag.PatientOrientation, tag.Laterality,
 	} {
 		e.text(unknown, "")
@@ -131,12 +134,16 @@ func (e *elements) markSynthetic(run string) {
 }
 
 // addPixels adds the image. One in colour has 8 bits unless it has original values, since few viewers show more.
+// Colour has neither rescale nor window: viewers take the largest value of the stored bits for white.
 func (e *elements) addPixels(m Image) {
 	var data []byte
-	bits, representation := 16, "OW"
-	if m.C == 3 && m.Levels == images.FullRange {
-		bits, representation = 8, "OB"
-		for _, v := range m.Stored(images.LevelsOf(0, 255)) {
+	allocated, stored, representation := 16, 16, "OW"
+	if m.C == 3 {
+		stored = bits.Len16(m.Levels.White)
+	}
+	if l := m.Levels; m.C == 3 && (l == images.FullRange || !l.Plain() || l.Black > l.White || stored <= 8) {
+		allocated, stored, representation = 8, 8, "OB"
+		for _, v := range m.Stored(images.Levels{White: 255, Slope: 1}) {
 			data = append(data, uint8(v))
 		}
 		data = append(data, make([]byte, len(data)%2)...) // values have an even length
@@ -148,9 +155,9 @@ func (e *elements) addPixels(m Image) {
 	e.number(tag.SamplesPerPixel, m.C)
 	e.number(tag.Rows, m.H)
 	e.number(tag.Columns, m.W)
-	e.number(tag.BitsAllocated, bits)
-	e.number(tag.BitsStored, bits)
-	e.number(tag.HighBit, bits-1)
+	e.number(tag.BitsAllocated, allocated)
+	e.number(tag.BitsStored, stored)
+	e.number(tag.HighBit, stored-1)
 	e.number(tag.PixelRepresentation, 0)
 	pixels := e.add(tag.PixelData, dicom.PixelDataInfo{IntentionallyUnprocessed: true, UnprocessedValueData: data})
 	pixels.RawValueRepresentation = representation
@@ -159,12 +166,15 @@ func (e *elements) addPixels(m Image) {
 		e.number(tag.PlanarConfiguration, 0)
 		return
 	}
-	black, white := m.Levels.Original(m.Levels.Black), m.Levels.Original(m.Levels.White)
-	e.text(tag.PhotometricInterpretation, "MONOCHROME2")
+	low, high, photometric := m.Levels.Original(m.Levels.Black), m.Levels.Original(m.Levels.White), "MONOCHROME2"
+	if low > high {
+		low, high, photometric = high, low, "MONOCHROME1"
+	}
+	e.text(tag.PhotometricInterpretation, photometric)
 	e.decimal(tag.RescaleSlope, m.Levels.Slope)
 	e.decimal(tag.RescaleIntercept, m.Levels.Intercept)
 	e.text(tag.RescaleType, "US") // unspecified
-	// PS3.3 C.11.2.1.2: black is center − width/2, and white is center + width/2 − 1.
-	e.decimal(tag.WindowCenter, (black+white+1)/2)
-	e.decimal(tag.WindowWidth, white-black+1)
+	// PS3.3 C.11.2.1.2: the window goes from center − width/2 to center + width/2 − 1.
+	e.decimal(tag.WindowCenter, (low+high+1)/2)
+	e.decimal(tag.WindowWidth, high-low+1)
 }

@@ -2,6 +2,7 @@ package dicomfile
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,9 +19,10 @@ func examples() map[string]Image {
 		return Image{Words: images.Words{C: channels, H: 1, W: 3, Pix: pix}, Levels: l, Run: "0102", Class: `bénin\x`}
 	}
 	return map[string]Image{
-		"full": example(1, images.FullRange), "ct": example(1, images.LevelsOf(-160, 240)),
-		"wide": example(1, images.LevelsOf(-1000, 99000)), "rgb": example(3, images.FullRange),
-		"rgb12": example(3, images.LevelsOf(0, 4094)),
+		"full": example(1, images.FullRange), "ct": example(1, images.LevelsOf(-160, 240, 256)),
+		"wide": example(1, images.LevelsOf(-1000, 99000, 256)), "rgb": example(3, images.FullRange),
+		"rgb12": example(3, images.LevelsOf(0, 4094, 256)), "signed": example(3, images.LevelsOf(-160, 240, 256)),
+		"pet": example(1, images.LevelsOf(0, 5, 256)), "cr": example(1, images.Levels{Black: 4094, Slope: 1}),
 	}
 }
 
@@ -59,15 +61,16 @@ import sys, pydicom
 from pydicom.pixels import apply_modality_lut
 pydicom.config.settings.reading_validation_mode = pydicom.config.RAISE
 uids = set()
-for name, want in dict(full=[0, 32768, 65535], ct=[-160, 40, 240], wide=[-1000, 49001, 99000], rgb=[0, 128, 255], rgb12=[0, 2047, 4094]).items():
+for name, want in dict(full=[0, 32768, 65535], ct=[-160, 40, 240], wide=[-1000, 49001, 99000], rgb=[0, 128, 255], rgb12=[0, 2047, 4094],
+                       signed=[0, 128, 255], pet=[0, 2.5, 5], cr=[4094, 2047, 0]).items():
     d = pydicom.dcmread(f"{sys.argv[1]}/{name}")
     str(d)  # validates every element
-    values = apply_modality_lut(d.pixel_array, d).round().reshape(3, -1)
+    values = apply_modality_lut(d.pixel_array, d).round(0 if name == "wide" else 2).reshape(3, -1)
     assert (values.T == want).all(), (name, values)
     assert (d.SyntheticData, d.ConversionType, d.ImageComments) == ("YES", "SYN", "bénin\\x")
     assert d.ContributingEquipmentSequence[0].PurposeOfReferenceCodeSequence[0].CodeValue == "109100"
     uids |= {d.SOPInstanceUID, d.SeriesInstanceUID, d.StudyInstanceUID}
-assert len(uids) == 15
+assert len(uids) == 24
 `
 
 func TestPydicomReadsTheOriginalValues(t *testing.T) {
@@ -98,4 +101,38 @@ func TestTheValidatorFindsNoError(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestDCMTKShowsBlackToWhiteAndMakesADirectory(t *testing.T) {
+	if _, err := exec.LookPath("dcmmkdir"); err != nil {
+		t.Skip("install dcmtk to run this test")
+	}
+	folder := writeExamples(t)
+	dcmtk := func(args ...string) []byte {
+		cmd := exec.Command(args[0], args[1:]...)
+		cmd.Dir = folder
+		output, err := cmd.Output()
+		if err != nil {
+			t.Fatalf("%v: %v", args, err)
+		}
+		return output
+	}
+	directory := []string{"dcmmkdir", "--abort-inconsist-file"}
+	for name, m := range examples() {
+		args := []string{"dcm2pnm", "--write-raw-pnm", name}
+		if m.C == 1 {
+			args = append(args, "--use-window", "1")
+		}
+		shown := dcmtk(args...)
+		row := shown[len(shown)-3*m.C:]
+		middle := name == "pet" || row[m.C] >= 126 && row[m.C] <= 129 // DCMTK rounds rescaled values to whole numbers
+		if row[0] > 1 || !middle || row[2*m.C] < 254 {
+			t.Errorf("%s is shown as %v", name, row)
+		}
+		directory = append(directory, fmt.Sprint("IM", len(directory))) // a DICOMDIR takes only such names
+		if err := os.Link(filepath.Join(folder, name), filepath.Join(folder, directory[len(directory)-1])); err != nil {
+			t.Fatal(err)
+		}
+	}
+	dcmtk(directory...)
 }

@@ -195,6 +195,9 @@ type Transform struct {
 	CropMargins Margins `yaml:"crop_margins,omitempty"`
 	// Window sets the values that become black and white in images of more than 8 bits a channel.
 	Window Window `yaml:"window,omitempty"`
+	// Photometric says how the files show the values within a fixed window: MONOCHROME1 if the lowest is white. Each
+	// file is read by its own tag; this gives synthetic images of 16 bits their original values.
+	Photometric string `yaml:"photometric,omitempty"`
 	// Background is the colour behind transparent pixels.
 	Background string `yaml:"background,omitempty"`
 	// Channels converts every image to grey or to RGB.
@@ -429,11 +432,14 @@ func (d *Data) checkLayout(c *checker) {
 	}
 }
 
+// Monochrome1 is the Transform.Photometric of files whose lowest value is white.
+const Monochrome1 = "MONOCHROME1"
+
 // maxSide bounds images, in pixels.
 const maxSide = 512
 
 func (t Transform) none() bool {
-	return !t.Upright && !t.KeepProportions && !t.Fill && t.MaxStretch == 0 && t.CropMargins == "" && t.Window == "" && t.Background == "" && t.Channels == "" && len(t.Resize)+len(t.Crop)+len(t.Pad) == 0
+	return !t.Upright && !t.KeepProportions && !t.Fill && t.MaxStretch == 0 && t.CropMargins == "" && t.Window == "" && t.Photometric == "" && t.Background == "" && t.Channels == "" && len(t.Resize)+len(t.Crop)+len(t.Pad) == 0
 }
 
 func (t Transform) check(c *checker) {
@@ -442,6 +448,9 @@ func (t Transform) check(c *checker) {
 	_, _, percentiles := t.Window.Percentiles()
 	if _, _, ok := t.Window.Values(); t.Window != "" && !ok && !percentiles {
 		c.oneOf("data.transform.window", string(t.Window), "two values such as 0..4095", "two percentiles such as 0.5%..99.5%", "dicom", "minmax")
+	}
+	if t.Photometric != "" {
+		c.oneOf("data.transform.photometric", t.Photometric, Monochrome1, "MONOCHROME2")
 	}
 	if t.Background != "" {
 		c.oneOf("data.transform.background", t.Background, "white", "black")

@@ -64,6 +64,7 @@ type Options struct {
 	Channels, Window, Background string
 	Resize                       [2]int
 	Fill                         bool   // data.transform.fill
+	Photometric                  string // data.transform.photometric
 	CropMargins                  string // data.transform.crop_margins
 	SkipChecks                   string // data.skip_checks, separated by commas
 	ScoreOn                      string // "test" or "held-out"; "": the folder's test images if they are enough

@@ -20,3 +20,15 @@ func (d *draft) chooseWindow() config.Window {
 	d.notes = append(d.notes, problem.CT.New("the values look like Hounsfield units of CT, so the window is "+softTissue+", for soft tissue, and all below it is black: give "+otherWindows))
 	return softTissue
 }
+
+// choosePhotometric matters only within a fixed window, where synthetic images can have original values.
+func (d *draft) choosePhotometric() string {
+	if _, _, fixed := d.transform.Window.Values(); d.Photometric != "" || !fixed {
+		return d.Photometric
+	}
+	question := problem.MaybeInverted.New("whether the lowest value is white: declare --photometric MONOCHROME1 if it is, or else MONOCHROME2")
+	if d.vote(majority, func(t dataset.Traits) bool { return t.Inverted }, question) {
+		return config.Monochrome1
+	}
+	return ""
+}

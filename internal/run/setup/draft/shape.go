@@ -130,6 +130,7 @@ func (d *draft) chooseTones() {
 	if t.Window == "" && d.vote(majority, func(t dataset.Traits) bool { return t.Deep }, problem.Deep.New("whether the images need a window: declare one with --window, such as "+defaultWindow)) {
 		t.Window = d.chooseWindow()
 	}
+	t.Photometric = d.choosePhotometric()
 	question := problem.Transparent.New("what lies behind transparent pixels: declare it with --background white or black")
 	if t.Background == "" && d.vote(majority, func(t dataset.Traits) bool { return t.Transparent }, question) {
 		t.Background = dataset.White
