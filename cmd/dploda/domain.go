@@ -3,12 +3,14 @@ package main
 import (
 	"context"
 	"errors"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/run/statedir"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
@@ -113,10 +115,11 @@ func newDomainRegister() *cobra.Command {
 	var spec statedir.DomainSpec
 	cmd := &cobra.Command{
 		Use:   "register NAME --epsilon E --delta D",
-		Short: "Register a data domain, once",
+		Short: "Register a data domain, or correct one that no run has used",
 		Args:  oneArg("the name of the data domain"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			spec.Name = args[0]
+			f.followConfig(cmd, &spec)
 			facts, err := f.registerDomain(cmd, spec)
 			if err != nil {
 				return err
@@ -136,9 +139,30 @@ func newDomainRegister() *cobra.Command {
 	f.registerBoth(cmd)
 	cmd.Flags().Float64Var(&spec.Epsilon, "epsilon", 0, "ε of all runs together")
 	cmd.Flags().Float64Var(&spec.Delta, "delta", 0, "δ, below one over the number of images")
-	cmd.Flags().StringVar(&spec.Unit, "unit", "image", "what is protected: image or group")
+	cmd.Flags().StringVar(&spec.Unit, "unit", "image", "what is protected: image or group; without it, as in this folder's configs of the domain")
 	cmd.Flags().StringVar(&spec.Adjacency, "adjacency", "add-remove", "data sets compared: add-remove or replace-one")
 	return cmd
+}
+
+// followConfig registers groups where the working folder's configs of the domain all protect groups, unless --unit is given.
+func (f *siteFlags) followConfig(cmd *cobra.Command, spec *statedir.DomainSpec) {
+	if cmd.Flags().Changed("unit") {
+		return
+	}
+	var grouped string
+	paths, _ := filepath.Glob("*.yaml") // the pattern is valid
+	for _, path := range paths {
+		if run, err := config.ReadRun(path); err == nil && run.Privacy.Domain == spec.Name {
+			if !run.Data.Grouped() {
+				return
+			}
+			grouped = path
+		}
+	}
+	if grouped != "" {
+		spec.Unit = ledger.UnitGroup.String()
+		f.note(cmd, "the unit is a group, as in "+terminal.Harmless(grouped))
+	}
 }
 
 // registerDomain returns the domain if it is a state folder's, and nil if it is a cluster's.

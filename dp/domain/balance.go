@@ -15,29 +15,33 @@ type Balance struct {
 	Epsilon float64
 	// Fraction is the same as a part of the budget's μ², or of the limit of a Rényi filter.
 	Fraction float64
+	// Fits is the ε of the largest Gaussian mechanism that the domain admits, which is about what any new run
+	// can take. It is far below Epsilon after a run that sampled few units: only one like it can use its spare charges.
+	Fits float64
 }
 
 // Left returns the balance of a domain with a finite budget.
 func Left(view ledger.View, d ledger.DomainView) (Balance, error) {
 	if !slices.ContainsFunc(runsOf(view, d), func(r ledger.RunView) bool { return r.Declared }) {
-		return Balance{d.Budget.Epsilon(), 1}, nil
+		return Balance{d.Budget.Epsilon(), 1, d.Budget.Epsilon()}, nil
 	}
 	delta := d.Budget.Delta()
 	if d.Filtered { // a Gaussian mechanism costs α·μ²/2
 		left := d.Limit - min(d.Used, d.Limit)
 		e, err := epsilonOf(2*float64(left)*ledger.CostUnit/(float64(d.Register.Order)/10), delta)
-		return Balance{e, filterShare(left, d.Limit)}, err
+		return Balance{e, filterShare(left, d.Limit), e}, err
 	}
 	s, err := supplyOf(view, d)
 	if err != nil {
 		return Balance{}, err
 	}
+	mu2, err := s.surplus(Cases{nil})
+	if err != nil {
+		return Balance{}, err
+	}
+	gaussian := Cases{{account.Gaussian(mu2, s.adjacency)}}
 	if s.overdraft != nil {
-		mu2, err := s.surplus(Cases{nil})
-		if err != nil {
-			return Balance{}, err
-		}
-		s.cases = Cases{{account.Gaussian(mu2, s.adjacency)}}
+		s.cases = gaussian
 	}
 	least := d.Budget.Epsilon()
 	for _, events := range s.cases {
@@ -47,7 +51,8 @@ func Left(view ledger.View, d ledger.DomainView) (Balance, error) {
 		}
 		least = min(least, e)
 	}
-	return Balance{least, mu2Of(least, delta) / mu2Of(d.Budget.Epsilon(), delta)}, nil
+	fits, err := epsilon(gaussian, delta, d.Register.Adjacency)
+	return Balance{least, mu2Of(least, delta) / mu2Of(d.Budget.Epsilon(), delta), min(fits, least)}, err
 }
 
 // Consumed returns the ε of the part of a domain's budget that closing its runs would not bring back.

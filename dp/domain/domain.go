@@ -112,7 +112,7 @@ func SuitsUnits(d ledger.DomainView, a ledger.Adjacency, n int64) error {
 		return fmt.Errorf("the run's noise is for the adjacency %s, data domain %q was registered for %s; set privacy.adjacency: %[3]s", a, d.Register.Domain, d.Register.Adjacency)
 	}
 	if !d.Charged && !d.Register.Public && d.Budget.Delta() >= 1/float64(n) {
-		return fmt.Errorf("the delta of data domain %q, %g, allows one of the %d declared %ss to be published: register another domain with a delta well below 1/%[3]d, and name it in privacy.domain",
+		return fmt.Errorf("the delta of data domain %q, %g, allows one of the %d declared %ss to be published: register it again with a delta well below 1/%[3]d or, if a run has used it, another domain",
 			d.Register.Domain, d.Budget.Delta(), n, d.Register.Unit)
 	}
 	return nil
@@ -184,6 +184,8 @@ func check(e ledger.Entry, before *ledger.Machine) error {
 	switch e := e.(type) {
 	case ledger.Register:
 		return checkLimit(e.Domain, e.Budget, e.Order, e.Limit)
+	case ledger.Correct:
+		return check(e.Register, before)
 	case ledger.Revise:
 		if d, ok := before.View().Domain(e.Domain); ok {
 			return checkLimit(e.Domain, e.Budget, d.Register.Order, e.Limit)

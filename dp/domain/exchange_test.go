@@ -87,6 +87,23 @@ func (s *site) abandon(run byte, epsilon float64) {
 
 func (s *site) domain() ledger.DomainView { return s.m.View().Domains[0] }
 
+// The spare charges of a run that sampled few units have a large ε, which no other run can take.
+func TestWhatIsOfferedFits(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, eightAtFive, ledger.AddRemove)
+	s.must(s.admission(1, phaseOf("finetune", 0.01, 0.5, 20)))
+	s.abandon(1, 1)
+	left, err := Left(s.m.View(), s.domain())
+	if err != nil || left.Fits <= 0 || left.Fits >= left.Epsilon {
+		t.Fatalf("%+v is left, %v", left, err)
+	}
+	plain := shape{{"mixture", 1, 0, 10}}
+	if err := s.apply(s.admission(2, plain.at(t, (left.Fits+left.Epsilon)/2)...)).Err; !errors.Is(err, ledger.ErrBudget) {
+		t.Errorf("more than %+v fits: %v", left, err)
+	}
+	s.must(s.admission(2, plain.at(t, 0.99*left.Fits)...))
+}
+
 // A first run takes the whole budget. What it has not spent when it is closed goes to the next, in
 // a new domain and in a stored one.
 func TestWhatIsUnspentStaysUsable(t *testing.T) {
@@ -118,6 +135,9 @@ func TestWhatIsUnspentStaysUsable(t *testing.T) {
 			left, err := Left(s.m.View(), s.domain())
 			if err != nil || left.Epsilon < c.fits || left.Epsilon > c.tooLarge {
 				t.Errorf("%+v is left, %v", left, err)
+			}
+			if c.run[0].q == 1 && math.Abs(left.Fits-c.fits) > 0.3 {
+				t.Errorf("%+v is offered, where %v fits", left, c.fits)
 			}
 			if err := s.apply(s.admission(2, c.run.at(t, c.tooLarge)...)).Err; !errors.Is(err, ledger.ErrBudget) {
 				t.Errorf("ε %v: %v", c.tooLarge, err)

@@ -26,12 +26,19 @@ func TryAdmit(trial *ledger.Machine, a ledger.Admit) (ledger.Admit, error) {
 		return a, fmt.Errorf("the run's privacy cost cannot be computed: %w", err)
 	}
 	a.Prev = trial.Head()
-	err = Try(trial, a)
-	if !errors.Is(err, ledger.ErrBudget) {
-		return a, err
+	if err = Try(trial, a); err == nil {
+		return a, nil
 	}
 	view := trial.View()
 	d, _ := view.Domain(a.Domain)
+	if view.Unused(a.Domain) && a.Unit == ledger.UnitGroup && d.Register.Unit != a.Unit { // the other way would weaken the promise
+		return a, fmt.Errorf("the run protects one %s, and data domain %q was registered for one %s. No run has used it, "+
+			"so correct it with 'dploda domain register %[2]s --epsilon %[4]g --delta %g --unit %[1]s --adjacency %[6]s'",
+			a.Unit, a.Domain, d.Register.Unit, d.Budget.Epsilon(), d.Budget.Delta(), d.Register.Adjacency)
+	}
+	if !errors.Is(err, ledger.ErrBudget) {
+		return a, err
+	}
 	if fits := Fitting(view, d, GrantedCases(a.Phases), a.Budget.Delta()); fits > 0 {
 		err = fmt.Errorf("%w; privacy.epsilon %g would fit", err, fits)
 	} else {

@@ -10,7 +10,7 @@ import (
 
 // Register opens a data domain: a name for everything that is computed on the
 // same people's images, with one budget for all of its runs together. A name is
-// registered once.
+// registered once; see also Correct.
 //
 // Runs that were admitted before the domain's first charge were all chosen
 // before anybody saw an output of its images: they compose like phases of one

@@ -219,8 +219,9 @@ func (r *reader) entry() (Entry, error) {
 	case kindRestore:
 		e = Restore{Run: run, Prev: prev, Phase: r.name(), Charges: r.uint64(), Incarnation: Incarnation(r.take(16)), Reason: r.name()}
 	case kindRegister:
-		e = Register{Prev: prev, Domain: r.name(), Budget: r.budget(), Order: Order(r.uint32()), Limit: r.uint64(),
-			Unit: Unit(r.byte()), Adjacency: Adjacency(r.byte()), Public: r.bool()}
+		e = r.register(prev)
+	case kindCorrect:
+		e = Correct{r.register(prev)}
 	case kindRevise:
 		e = Revise{Prev: prev, Domain: r.name(), Budget: r.budget(), Limit: r.uint64(), Reason: r.name()}
 	case kindAttach:
@@ -232,6 +233,11 @@ func (r *reader) entry() (Entry, error) {
 		r.fail() // the entry of no run names one
 	}
 	return e, r.err
+}
+
+func (r *reader) register(prev Hash) Register {
+	return Register{Prev: prev, Domain: r.name(), Budget: r.budget(), Order: Order(r.uint32()), Limit: r.uint64(),
+		Unit: Unit(r.byte()), Adjacency: Adjacency(r.byte()), Public: r.bool()}
 }
 
 func (r *reader) admit(run RunID, prev Hash) Admit {

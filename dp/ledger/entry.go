@@ -158,6 +158,7 @@ const (
 	kindSend
 	kindBind
 	kindExclude
+	kindCorrect
 )
 
 func (e Admit) head() (byte, RunID, Hash) {

@@ -106,6 +106,8 @@ func (m *Machine) Apply(raw []byte) Answer {
 	switch e := e.(type) {
 	case Register:
 		answer.Err = m.register(e)
+	case Correct:
+		answer.Err = m.correct(e)
 	case Revise:
 		answer.Err = m.revise(e)
 	case Attach:

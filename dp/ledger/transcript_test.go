@@ -69,13 +69,15 @@ func (w *world) do(f []string) string {
 	budget := Budget{EpsilonMicro: uint64(num("epsilon")) * 1e6, DeltaNumerator: 1, DeltaExponent: uint8(num("delta"))}
 	var e Entry
 	switch f[0] {
-	case "register":
+	case "register", "correct":
 		r := Register{Prev: prev, Domain: arg["domain"], Budget: budget, Order: 25, Limit: uint64(num("limit")), Unit: Unit(num("unit")),
 			Adjacency: AddRemove, Public: strings.HasPrefix(arg["domain"], PublicPrefix)}
 		if arg["test"] != "" {
 			r.Budget.EpsilonMicro = Unlimited
 		}
-		e = r
+		if e = r; f[0] == "correct" {
+			e = Correct{r}
+		}
 	case "revise":
 		e = Revise{Prev: prev, Domain: arg["domain"], Budget: budget, Limit: uint64(num("limit")), Reason: "a reason"}
 	case "attach":

@@ -59,8 +59,9 @@ func finite(x float64) *bounded {
 
 // Left bounds the runs that a domain still admits.
 type Left struct {
-	Epsilon  float64 `json:"epsilon"`  // at the domain's δ
-	Fraction float64 `json:"fraction"` // of the budget's μ², from 0 to 1
+	Epsilon  float64 `json:"epsilon"`           // at the domain's δ
+	Fraction float64 `json:"fraction"`          // of the budget's μ², from 0 to 1
+	Fits     float64 `json:"epsilon_that_fits"` // about what a new run can take: see domain.Balance
 }
 
 // Filter is parts of what a Rényi filter allows, from 0 to 1.

@@ -19,7 +19,7 @@ func ShowDomain(view ledger.View, d ledger.DomainView) (*Domain, error) {
 	if err != nil {
 		return nil, fmt.Errorf("what is left of data domain %s cannot be computed: %w", f.Domain, err)
 	}
-	f.Left = &Left{left.Epsilon, left.Fraction}
+	f.Left = &Left{left.Epsilon, left.Fraction, left.Fits}
 	if f.EpsilonSpent == nil && (d.Filtered || !f.Overdrawn) {
 		consumed, err := domain.Consumed(view, d)
 		if err != nil {
@@ -31,12 +31,14 @@ func ShowDomain(view ledger.View, d ledger.DomainView) (*Domain, error) {
 }
 
 func (l *Left) String() string {
-	switch epsilon := math.Floor(100*l.Epsilon) / 100; {
+	switch epsilon := math.Floor(100*l.Fits) / 100; {
 	case l.Fraction == 1:
 		return fmt.Sprintf("all: a run may take ε %g", l.Epsilon)
 	case epsilon == 0:
 		return "nothing"
+	case l.Epsilon > 1.1*l.Fits:
+		return fmt.Sprintf("a run of about ε %g, or more with the earlier runs' batches and noise", epsilon)
 	default:
-		return fmt.Sprintf("a run of at most ε %g (%.1f %% of the budget)", epsilon, math.Floor(1000*l.Fraction)/10)
+		return fmt.Sprintf("a run of about ε %g", epsilon)
 	}
 }

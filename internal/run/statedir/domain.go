@@ -85,14 +85,27 @@ func RegisterDomain(state string, s DomainSpec) (*privacy.Domain, error) {
 	})
 }
 
-// Register registers the domain in a ledger.
+// Register registers the domain in a ledger, or corrects one that no run has used. A larger ε alone is
+// no correction: it takes a Revision, with its reason.
 func (s DomainSpec) Register(store *coordinator.Store) error {
 	e, err := s.entry()
 	if err != nil {
 		return terminal.Usage(err)
 	}
+	view := store.View()
+	was, _ := view.Domain(s.Name)
+	raised := e.Unit == was.Register.Unit && e.Adjacency == was.Register.Adjacency &&
+		e.Budget.Delta() == was.Budget.Delta() && e.Budget.Epsilon() >= was.Budget.Epsilon()
+	corrects := view.Unused(s.Name) && !raised
+	if corrects {
+		if err := store.RequireLogVersion(); err != nil {
+			return err
+		}
+	}
 	return store.Propose(func(prev ledger.Hash) ledger.Entry {
-		e.Prev = prev
+		if e.Prev = prev; corrects {
+			return ledger.Correct{Register: e}
+		}
 		return e
 	})
 }
