@@ -310,7 +310,8 @@ func TestWaitingThatIsEndedFails(t *testing.T) {
 	if before := looked(); !p.until(func() bool { return looked() > before }) {
 		t.Fatal("nobody waits: ", p.stderr.String())
 	}
-	if code, want := p.strike(syscall.SIGTERM), "goes on; 'dploda wait "+id.Short()+"' waits for it again, and 'dploda stop' stops it"; code != exitFailed || !strings.Contains(p.stderr.String(), want) {
+	job := id.Short() + " " + strings.Join(f.flags("op"), " ")
+	if code, want := p.strike(syscall.SIGTERM), "goes on; 'dploda wait "+job+"' waits for it again, and 'dploda stop "+job+"' stops it"; code != exitFailed || !strings.Contains(p.stderr.String(), want) {
 		t.Errorf("exit code %d: %s", code, p.stderr.String())
 	}
 }
@@ -394,13 +395,14 @@ func TestClusterCommands(t *testing.T) {
 			t.Errorf("dploda %s: exit code %d\n%s%s\nwant %q", strings.Join(args, " "), code, stdout, stderr, want)
 		}
 	}
-	refuse("job "+id+" (mine) has this config and runs: 'dploda wait "+id+" --out run/tiny' waits for it and fetches what it leaves; --again queues a second one\n", "submit", "testdata/tiny.yaml")
+	cluster := " " + strings.Join(f.flags("op"), " ")
+	refuse("job "+id+" (mine) has this config and runs: 'dploda wait "+id+" --out run/tiny"+cluster+"' waits for it and fetches what it leaves; --again queues a second one\n", "submit", "testdata/tiny.yaml")
 	refuse("job "+id+" (mine) goes on; 'dploda wait", "wait", "mine", "--timeout", "10ms")
 	f.apply(jobs.StageDone{Job: j.Job, Stage: "sample", Files: []jobs.File{}}) // else a second submit would replace it
 	expect("stops after its step; its run keeps what it reserved", "stop", "mine")
 	f.apply(jobs.Finish{Job: j.Job, Outcome: jobs.Stopped, Text: "stopped as asked"})
-	refuse("has this config and is stopped: 'dploda start "+id+"' lets it go on; --again queues", "submit", "testdata/tiny.yaml")
-	refuse("is stopped: stopped as asked; 'dploda logs "+id+"' tells more", "wait", id)
+	refuse("has this config and is stopped: 'dploda start "+id+cluster+"' lets it go on; --again queues", "submit", "testdata/tiny.yaml")
+	refuse("is stopped: stopped as asked; 'dploda logs "+id+cluster+"' tells more", "wait", id)
 	expect("is next in the queue", "start", "mine")
 	expect("(other) is number 2 in the queue", "submit", "testdata/tiny.yaml", "--name", "other", "--again")
 	expect("(seeded) is number 3 in the queue", "submit", "testdata/tiny.yaml", "--name", "seeded", "--test-seed", "3") // another job

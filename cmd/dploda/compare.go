@@ -147,6 +147,7 @@ func (f *compareFlags) showResults(cmd *cobra.Command, r *compare.Results, ended
 	case stopped:
 		writeEvent(map[string]any{"event": "stopped"})
 		f.note(cmd, "stopped; the same command goes on in "+f.out+", and jobs that a cluster has go on by themselves")
+		return errStopped
 	case r.Failed > 0:
 		return fmt.Errorf("%s failed, as said above; the same command goes on with what failed", terminal.Count(r.Failed, "cell"))
 	}

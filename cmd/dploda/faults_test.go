@@ -90,7 +90,7 @@ func finish(t *testing.T, out string, command []string) model {
 	if !finetuned.now(out) {
 		p := start(t, command...)
 		p.until(func() bool { return finetuned.now(out) })
-		if code := p.strike(syscall.SIGTERM); code != 0 {
+		if code := p.strike(syscall.SIGTERM); code != exitStopped && code != exitOK { // it may have ended meanwhile
 			t.Fatalf("exit code %d:\n%s", code, p.stderr.String())
 		}
 	}
@@ -182,7 +182,7 @@ func stopAndResume(t *testing.T, out string, command []string, want model) {
 		p.until(func() bool { return released(steps).now(out) })
 		code := p.strike(signal)
 		message := "stopped; the same command goes on from the last checkpoint in " + out + "\n"
-		if code != 0 || !strings.HasSuffix(p.stderr.String(), message) || p.stdout.String() != "" {
+		if code != exitStopped || !strings.HasSuffix(p.stderr.String(), message) || p.stdout.String() != "" {
 			t.Fatalf("%v: exit code %d\n%s%s", signal, code, p.stderr.String(), p.stdout.String())
 		}
 	}

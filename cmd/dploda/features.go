@@ -32,10 +32,9 @@ has the Fréchet distance of synthetic and real images in these features.`,
 			if err != nil {
 				return err
 			}
-			_, err = f.observed(cmd, "nothing was written", func(obs watch.Observer) error {
+			return f.observed(cmd, "nothing was written", func(obs watch.Observer) error {
 				return features.Make(cmd.Context(), spec, opts, obs)
 			})
-			return err
 		},
 	}
 	cmd.Flags().StringVar(&opts.Out, "out", "", "the features file")

@@ -75,7 +75,7 @@ for stopped runs.`,
 			if warning := site.aboutOtherDomains(cmd, draft.Spec.Privacy.Domain); warning != "" && !f.Public {
 				next += "\n" + warning + "\n"
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s\n%s", withFlags(cmd, draft.Owner(), draft.Found.People), next)
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s\n%s", withFlags(cmd, draft.Owner(), draft.Found.People), completeHints(cmd, next))
 			return err
 		},
 	}

@@ -19,7 +19,7 @@ func newLogs() *cobra.Command {
 			id := j.Job.String()
 			err := c.Logs(cmd.Context(), id, follow, cmd.OutOrStdout())
 			if errors.Is(err, context.Canceled) {
-				return nil // the user has seen enough
+				return errStopped
 			}
 			if err == nil && follow {
 				if j, err = c.Job(cmd.Context(), id); err == nil {

@@ -22,12 +22,12 @@ import (
 	"github.com/dploda/dploda/internal/system/safeguard"
 )
 
-// Exit codes. An interrupted run that has checkpointed exits 0: the same
-// command goes on with it.
+// Exit codes. A service that a signal ends has done its work, and exits with exitOK.
 const (
-	exitOK     = 0
-	exitFailed = 1
-	exitUsage  = 2
+	exitOK      = 0
+	exitFailed  = 1
+	exitUsage   = 2
+	exitStopped = 3 // by a signal, before the work was done
 )
 
 func main() {
@@ -59,10 +59,16 @@ func execute(ctx context.Context, args []string) int {
 	if err == nil {
 		return exitOK
 	}
+	if errors.Is(err, errStopped) {
+		return exitStopped
+	}
 	writeFailure(err)
-	fmt.Fprintln(os.Stderr, "dploda:", nameConfig(called, logs.Redact(inputs.ForOwner(err)+aboutFlags(called, err))))
+	fmt.Fprintln(os.Stderr, "dploda:", completeHints(called, logs.Redact(inputs.ForOwner(err)+aboutFlags(called, err))))
 	if errors.Is(err, terminal.ErrUsage) {
 		return exitUsage
+	}
+	if errors.Is(err, context.Canceled) {
+		return exitStopped
 	}
 	return exitFailed
 }

@@ -23,7 +23,7 @@ func (o output) unused(cmd *cobra.Command, why string, flags ...string) {
 
 // note is a word beside the result.
 func (o output) note(cmd *cobra.Command, text string) {
-	if o.json {
+	if text = completeHints(cmd, text); o.json {
 		(&jsonLines{cmd.ErrOrStderr()}).Note(text)
 		return
 	}
@@ -34,7 +34,7 @@ func (o output) note(cmd *cobra.Command, text string) {
 func (o output) show(cmd *cobra.Command, v any, text string) error {
 	out := cmd.OutOrStdout()
 	if !o.json {
-		_, err := io.WriteString(out, nameConfig(cmd, text))
+		_, err := io.WriteString(out, completeHints(cmd, text))
 		return err
 	}
 	enc := json.NewEncoder(out)

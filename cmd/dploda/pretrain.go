@@ -45,10 +45,9 @@ that first, and then the base on its latents.`,
 			if err := f.downloadForTraining(cmd, spec); err != nil {
 				return err
 			}
-			_, err = f.observed(cmd, "the same command goes on from the last checkpoint in "+opts.Out, func(obs watch.Observer) error {
+			return f.observed(cmd, "the same command goes on from the last checkpoint in "+opts.Out, func(obs watch.Observer) error {
 				return pretraining.Run(cmd.Context(), spec, opts, obs)
 			})
-			return err
 		},
 	}
 	cmd.Flags().StringVar(&opts.Out, "out", "", "folder for the base model (required)")

@@ -66,7 +66,7 @@ func TestPretrainingWithWorkers(t *testing.T) {
 		if !p.until(func() bool { return exists(stopped, drawn) }) {
 			t.Fatalf("it ended before %s:\n%s", drawn, p.stderr.String())
 		}
-		if code := p.strike(syscall.SIGTERM); code != 0 || !strings.Contains(p.stderr.String(), "the same command goes on") {
+		if code := p.strike(syscall.SIGTERM); code != exitStopped || !strings.Contains(p.stderr.String(), "the same command goes on") {
 			t.Fatalf("exit code %d\n%s", code, p.stderr.String())
 		}
 	}

@@ -112,8 +112,12 @@ func writeFailure(err error) {
 	writeEvent(map[string]any{"event": "failed", "public": terminal.IsPublic(err)})
 }
 
-// sayStopped says that a signal has ended the command early, and what follows from that.
-func sayStopped(cmd *cobra.Command, next string) {
+// errStopped ends a command that has said why.
+var errStopped = errors.New("stopped")
+
+// sayStopped says that a signal has ended the command early, and what follows from that. It returns errStopped.
+func sayStopped(cmd *cobra.Command, next string) error {
 	writeEvent(map[string]any{"event": "stopped"})
 	fmt.Fprintln(cmd.ErrOrStderr(), "stopped; "+next)
+	return errStopped
 }

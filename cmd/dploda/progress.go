@@ -182,14 +182,13 @@ func (b *bars) end() {
 }
 
 // observed shows the progress of work. If that is interrupted, it prints "stopped; " and what follows
-// from that, and returns neither done nor an error.
-func (o output) observed(cmd *cobra.Command, stopped string, work func(watch.Observer) error) (done bool, err error) {
+// from that.
+func (o output) observed(cmd *cobra.Command, stopped string, work func(watch.Observer) error) error {
 	observer, end := newObserver(o.json)
-	err = work(observer)
+	err := work(observer)
 	end()
 	if errors.Is(err, context.Canceled) {
-		sayStopped(cmd, stopped)
-		return false, nil
+		return sayStopped(cmd, stopped)
 	}
-	return err == nil, err
+	return err
 }

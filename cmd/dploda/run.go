@@ -112,11 +112,11 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts runner.Run
 		}
 		fmt.Fprintf(cmd.ErrOrStderr(), "%s is complete: read %s%s\n", f.out, filepath.Join(f.out, "share", "report.json"), more)
 	case errors.Is(err, context.Canceled):
-		sayStopped(cmd, "the same command goes on from the last checkpoint in "+f.out)
+		err = sayStopped(cmd, "the same command goes on from the last checkpoint in "+f.out)
 		if disk.Exists(f.out, "private", rundir.PartsFolder+"-"+rundir.StageSample) {
 			f.note(cmd, "with --finish it ends the sampling, and reports on the images that are there")
 		}
-		return nil
+		return err
 	case err != nil:
 		return notes.redact(err)
 	case busy != nil && !spec.Workers.Processes: // whose work this process does not see

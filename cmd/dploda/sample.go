@@ -51,10 +51,10 @@ func (o output) fromModel(cmd *cobra.Command, files *sampling.SharedFiles, out s
 		return err
 	}
 	var report summarized
-	if done, err := o.observed(cmd, "the same command goes on with "+out, func(obs watch.Observer) (err error) {
+	if err := o.observed(cmd, "the same command goes on with "+out, func(obs watch.Observer) (err error) {
 		report, err = work(obs)
 		return err
-	}); !done {
+	}); err != nil {
 		return err
 	}
 	return o.show(cmd, report, report.Summary())

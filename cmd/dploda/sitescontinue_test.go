@@ -30,7 +30,7 @@ func TestSitesFinishARunThatOthersLeave(t *testing.T) {
 	running[2].until(func() bool { return east.steps() >= 2 })
 	running[2].strike(syscall.SIGKILL)
 	for i, h := range all[:2] {
-		running[i].says("waiting for site east.*'dploda sites continue .*run.yaml --without east'")
+		running[i].says("waiting for site east.*'dploda sites continue .*run.yaml --without east[^']*'")
 		running[i].strike(syscall.SIGTERM)
 		running[i].wait()
 		start(t, h.with("sites", "continue", h.path("run.yaml"), "--without", "east")...).endsWith(0, "north, south go on")

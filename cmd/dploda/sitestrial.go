@@ -30,8 +30,7 @@ Each site has its ledger in its folder. The same command in the same folder goes
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := runSitesTrial(cmd, folder)
 			if err != nil && cmd.Context().Err() != nil {
-				sayStopped(cmd, "the same command goes on in "+folder)
-				return nil
+				return sayStopped(cmd, "the same command goes on in "+folder)
 			}
 			return err
 		},

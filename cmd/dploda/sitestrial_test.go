@@ -23,7 +23,7 @@ func TestSitesTrial(t *testing.T) {
 		if code, _, stderr := run(t, "sites", "trial", "--out", out); code != exitFailed || !strings.Contains(stderr, "does another trial run") {
 			t.Errorf("a second trial in the folder: exit code %d\n%s", code, stderr)
 		}
-		if code := p.strike(syscall.SIGTERM); code != 0 || !strings.Contains(p.stderr.String(), "the same command goes on") {
+		if code := p.strike(syscall.SIGTERM); code != exitStopped || !strings.Contains(p.stderr.String(), "the same command goes on") {
 			t.Fatalf("exit code %d\n%s", code, p.stderr.String())
 		}
 	}

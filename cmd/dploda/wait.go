@@ -67,7 +67,7 @@ func (f *resultFlags) await(ctx context.Context, cmd *cobra.Command, c *api.Clie
 		return err
 	}
 	if !j.State.Ended() {
-		return fmt.Errorf("%s goes on; 'dploda wait %s' waits for it again, and 'dploda stop' stops it", jobName(j), j.Job.Short())
+		return fmt.Errorf("%s goes on; 'dploda wait %s' waits for it again, and 'dploda stop %[2]s' stops it", jobName(j), j.Job.Short())
 	}
 	if err := outcome(j); err != nil {
 		return err

@@ -44,8 +44,11 @@ type Statement struct {
 	// Sites is nil in a run of one.
 	Sites *Sites `json:"sites,omitempty"`
 
-	NominalSize int64            `json:"nominal_size"` // units, declared; never the true number
-	Mechanisms  []StatementPhase `json:"mechanisms"`
+	// NominalSize is the part of DeclaredSize that trains, and never the true number of units. A stored
+	// statement, and that of a joint run, has no DeclaredSize.
+	NominalSize  int64            `json:"nominal_size"`
+	DeclaredSize int              `json:"declared_size,omitempty"`
+	Mechanisms   []StatementPhase `json:"mechanisms"`
 
 	// Settings may be nil in a stored statement.
 	Settings *Settings `json:"settings_declared_public,omitempty"`

@@ -50,7 +50,7 @@ charges. By definition, {{.Definition}}
 | unit | {{.Unit}} |
 | accountant | {{.Accountant}} |
 | cross-check by Rényi DP | ε ≤ {{up .RDPEpsilonGranted}} granted, {{up .RDPEpsilonSpent}} spent |
-| nominal number of units | {{.NominalSize}} (public, declared; the true number is not used) |
+| nominal number of units | {{with .DeclaredSize}}{{.}} declared, and {{end}}{{.NominalSize}} in training (public; the true number is not used) |
 | base model{{if not .EarlierAdapters}}, public{{end}} | sha256 {{.Base.SHA256}}{{with .Base.PublicData}}, trained on {{.}}{{end}} |
 {{with .Base.Autoencoder}}| autoencoder, public | sha256 {{.SHA256}}, trained on {{.PublicData}}; not changed by the run. The promise holds only if it has not learned from the private images |
 {{end}}| earlier private adapters | {{range $i, $a := .EarlierAdapters}}{{if $i}}; {{end}}{{$a}}{{else}}none: the run began from public values{{end}} |

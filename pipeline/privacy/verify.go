@@ -86,6 +86,9 @@ func Verify(path, ledgerPath string) (*Verification, error) {
 	if stated.UnitRule != "" {
 		v.Unchecked = append(v.Unchecked, "unit_rule")
 	}
+	if stated.DeclaredSize != 0 {
+		v.Unchecked = append(v.Unchecked, "declared_size")
+	}
 	if stated.Settings != nil {
 		v.Unchecked = append(v.Unchecked, "settings_declared_public")
 	}

@@ -3,6 +3,7 @@ package results
 import (
 	"fmt"
 	"math"
+	"regexp"
 
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/phase/section"
@@ -20,6 +21,15 @@ func (r *Report) Advice() string { return r.advice("RUN") }
 
 // advice names the run's folder in its commands.
 func (r *Report) advice(runDir string) string {
+	return ownersCommand.ReplaceAllStringFunc(r.judgement(runDir), func(command string) string {
+		return command + " --run " + terminal.Quote(runDir)
+	})
+}
+
+// ownersCommand matches the commands that measure a run on its real images.
+var ownersCommand = regexp.MustCompile(`\bdploda (accuracy|nearest)`)
+
+func (r *Report) judgement(runDir string) string {
 	switch s := r.Score; {
 	case r.Unmeasured(), s != nil && s.Accuracy == nil && !s.Balanced():
 		return section.OwnerCanMeasure
@@ -44,7 +54,7 @@ func (r *Report) advice(runDir string) string {
 		return fmt.Sprintf("That is poor, and the images are the likely cause, not the classifier: %s. Looking at the images beside real ones, with 'dploda nearest', costs no ε. %s", cause, costly)
 	}
 	return fmt.Sprintf("That is poor, but the classifier may be the cause, not the generator: %s. This costs no ε: 'dploda retrain --run %s %s --out retrained'%s. "+
-		"The owner can measure the result with 'dploda accuracy CONFIG --classifier retrained/%s'. Only if that is poor, too, is the generator to blame. %s",
+		"The owner can measure the result with 'dploda accuracy --classifier retrained/%s'. Only if that is poor, too, is the generator to blame. %s",
 		cause, terminal.Quote(runDir), flags, r.retrainingTime(r.Classifiers[0]), RetrainedFile, costly)
 }
 

@@ -281,7 +281,7 @@ func (r *Report) SharedSummary(runDir string) string {
 	}
 	line("look at", "%s", runDir+"/share/report.html")
 	if !r.Direct {
-		line("look for copies", "dploda nearest CONFIG --run %s", terminal.Quote(runDir))
+		line("look for copies", "dploda nearest --run %s", terminal.Quote(runDir))
 	}
 	if !r.TestMode {
 		line("privacy statement", "%s", runDir+"/share/PRIVACY.md")

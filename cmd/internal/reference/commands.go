@@ -45,7 +45,7 @@ func commandPage(root *cobra.Command) string {
 			fmt.Fprintf(&body, "\nExample:\n\n  %s\n", strings.ReplaceAll(cmd.Example, "\n", "\n  "))
 		}
 	}
-	return "The exit code is 0 for success, 1 for a failure and 2 for a mistake in the command line or the config.\n" +
+	return "The exit code is 0 for success, 1 for a failure, 2 for a mistake in the command line or the config, and 3 if a signal has stopped the work.\n" +
 		"`dploda COMMAND --help` shows the usual flags, and `dploda help COMMAND` all.\n\n" +
 		tableHead("command", "") + index.String() + body.String()
 }

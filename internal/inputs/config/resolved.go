@@ -3,6 +3,7 @@ package config
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"reflect"
 	"slices"
 
 	"github.com/goccy/go-yaml"
@@ -30,6 +31,35 @@ func (r *RunSpec) Shareable() []byte {
 		}
 	}
 	return marshal(text)
+}
+
+// DiffersFrom returns the keys in which Shareable differs from an earlier result of it.
+func (r *RunSpec) DiffersFrom(shareable string) []string {
+	var then, now any
+	_ = yaml.Unmarshal([]byte(shareable), &then) // a damaged text differs in all keys
+	_ = yaml.Unmarshal(r.Shareable(), &now)
+	return differingKeys("", then, now)
+}
+
+func differingKeys(path string, a, b any) (keys []string) {
+	if reflect.DeepEqual(a, b) {
+		return nil
+	}
+	first, isSection := a.(map[string]any)
+	second, both := b.(map[string]any)
+	if path != "" && !(isSection && both) {
+		return []string{path[1:]}
+	}
+	for key := range first {
+		keys = append(keys, differingKeys(path+"."+key, first[key], second[key])...)
+	}
+	for key := range second {
+		if _, seen := first[key]; !seen {
+			keys = append(keys, (path + "." + key)[1:])
+		}
+	}
+	slices.Sort(keys)
+	return keys
 }
 
 func onlyKeys(text yaml.MapSlice, keys []string) yaml.MapSlice {

@@ -84,8 +84,8 @@ func NewScore(right, wrong, noise float64) *Score {
 	return s
 }
 
-// withError writes a share with its interval or, in a stored report without one, its standard deviation.
-func withError(share, deviation float64, interval *Interval) string {
+// WithError writes a share with its interval or, in a stored report without one, its standard deviation.
+func WithError(share, deviation float64, interval *Interval) string {
 	if interval != nil {
 		return fmt.Sprintf("%s (%s)", Percent(share), interval)
 	}
@@ -97,7 +97,7 @@ func (c NoisyRecall) Sentence() string {
 	if c.Recall == nil {
 		return "too few units for the noise"
 	}
-	return withError(*c.Recall, c.Error, c.Interval)
+	return WithError(*c.Recall, c.Error, c.Interval)
 }
 
 // Balanced reports whether the score has a balanced accuracy.
@@ -113,7 +113,7 @@ func (s *Score) Sentence() string {
 		over = fmt.Sprintf(", over only %d of %d classes", c.Measured, len(c.Classes))
 	}
 	return fmt.Sprintf("balanced accuracy %s %s%s; a constant answer gives %.3g %%",
-		withError(*c.BalancedAccuracy, c.Error, c.Interval), s.source(), over, 100/float64(c.Measured))
+		WithError(*c.BalancedAccuracy, c.Error, c.Interval), s.source(), over, 100/float64(c.Measured))
 }
 
 // source says how the score was measured.
@@ -129,7 +129,7 @@ func (s *Score) AccuracySentence() string {
 	if s.Accuracy == nil {
 		return "too few held-out units for the noise of their count"
 	}
-	text := "accuracy " + withError(*s.Accuracy, s.Error, s.Interval) + " " + s.source()
+	text := "accuracy " + WithError(*s.Accuracy, s.Error, s.Interval) + " " + s.source()
 	if c := s.ByClass; c != nil && c.MajorityAccuracy != nil {
 		return text + "; " + majoritySentence(c.Majority, *c.MajorityAccuracy)
 	}

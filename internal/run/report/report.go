@@ -151,6 +151,9 @@ func (r *Run) WriteStatement(g *sampler.Generator, retaken []string) (*privacy.S
 	if r.Checks != nil {
 		s.Checks = privacy.NewChecks(r.Checks)
 	}
+	if r.Spec.Sites == nil {
+		s.DeclaredSize = r.Spec.Data.NominalSize
+	}
 	s.UnitRule = r.Spec.Data.UnitRule()
 	s.EarlierAdapters = r.Base.Traits.PrivateRuns()
 	if r.Spec.Partial() {
@@ -187,7 +190,7 @@ func (r *Run) declaredPublic() *privacy.Settings {
 	image, t := r.Base.Traits.Image, r.Spec.Data.Transform
 	s := &privacy.Settings{
 		ClassNames: r.Classes, Channels: image[0], Height: image[1], Width: image[2], RegionKinds: r.Regions.Kinds, RegionBoxes: r.Regions.Boxes,
-		Window: string(t.Window), Background: t.Background, Resize: t.Resize, Crop: t.Crop, CropMargins: string(t.CropMargins),
+		Window: string(t.Window), Photometric: t.Photometric, Background: t.Background, Resize: t.Resize, Crop: t.Crop, CropMargins: string(t.CropMargins),
 	}
 	if !r.Spec.Data.Public {
 		_, s.Cohort = domain.SplitCohort(r.Spec.Privacy.Domain)

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
+	"strings"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/device"
@@ -47,9 +48,9 @@ func finishedRun(spec *config.RunSpec, opts Options, obs watch.Observer) (*finis
 	if err != nil {
 		return nil, err
 	}
-	if report.Settings != string(spec.Shareable()) {
-		return nil, fmt.Errorf("the run in %s had other settings than this config: "+
-			"give the config that it was made with", opts.Out)
+	if keys := spec.DiffersFrom(report.Settings); keys != nil {
+		return nil, fmt.Errorf("the run in %s had other values of %s than this config: "+
+			"give the config that it was made with", opts.Out, strings.Join(keys, ", "))
 	}
 	resolved, err := runplan.LoadFinished(spec, cmp.Or(opts.Base, spec.Base))
 	if err != nil {
@@ -82,6 +83,9 @@ func (r *finished) splitUnits() (all dataset.Dataset, training, heldOut *dataset
 	data, err := r.source.Open()
 	if err != nil {
 		return nil, nil, nil, err
+	}
+	if id, ok := rundir.ReadIdentity(r.opts.Out); ok { // a patient's later image would toss that patient's coin anew
+		data = cmp.Or(data.AsBegun(&id), data)
 	}
 	images := data.Train.Images
 	training, heldOut = r.Split(images, data.Train.Units)

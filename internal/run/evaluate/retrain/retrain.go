@@ -42,6 +42,7 @@ type Options struct {
 type Result struct {
 	File string `json:"file"`
 	*results.Classifier
+	run string // as Options name it
 }
 
 // Run trains a finished run's classifier again until it fits the synthetic images.
@@ -125,7 +126,7 @@ func (opts Options) save(trained *evaluate.Result, classes []string, testMode bo
 	if err != nil {
 		return nil, err
 	}
-	r := &Result{filepath.Join(opts.Out, results.RetrainedFile), trained.Report}
+	r := &Result{filepath.Join(opts.Out, results.RetrainedFile), trained.Report, opts.Files.Run}
 	return r, disk.Write(r.File, file)
 }
 
@@ -202,8 +203,9 @@ func Prepare(run *phase.Run, folder string, obs watch.Observer) (_ dataset.Datas
 // Summary formats the result for a terminal.
 func (r *Result) Summary() string {
 	return fmt.Sprintf("%s: trained for %s on %s, and gets %.1f %% of them right. It cost no ε.\n"+
-		"The run's score is not of this classifier. The owner of the images can measure it, outside ε:\n  dploda accuracy CONFIG --classifier %[1]s\n",
-		r.File, terminal.Count(r.Epochs, "epoch"), terminal.Count(r.TrainedImages, "synthetic image"), 100**r.Fit)
+		"The run's score is not of this classifier. The owner of the images can measure it, outside ε:\n  dploda accuracy --run %s --classifier %s\n",
+		r.File, terminal.Count(r.Epochs, "epoch"), terminal.Count(r.TrainedImages, "synthetic image"), 100**r.Fit,
+		terminal.Quote(cmp.Or(r.run, "RUN")), terminal.Quote(r.File))
 }
 
 // ReadReport reads the report of a finished run.
