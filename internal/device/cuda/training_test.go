@@ -93,7 +93,7 @@ func sumOf(t *testing.T, g *task.Gradient, key byte, ids ...uint32) []int32 {
 	return sum
 }
 
-func relativeError(got, want []int32) float64 {
+func relativeError[T int32 | float32](got, want []T) float64 {
 	var difference, norm float64
 	for i, w := range want {
 		difference, norm = math.Hypot(difference, float64(got[i]-w)), math.Hypot(norm, float64(w))
