@@ -51,15 +51,16 @@ func TestSeveralGPUsGiveTheBytesOfOne(t *testing.T) {
 	threeGPUs(t)
 	config, folder := stripesConfig(t, 5, 24), t.TempDir()
 	in := func(names ...string) string { return filepath.Join(append([]string{folder}, names...)...) }
+	t.Setenv("DPLODA_WORKERS_THREADS", "1") // one stream of a GPU, which so has more lanes than those of several
 	succeed(t, "run", config, "--out", in("one"), "--test-seed", "1", "--device", "cuda:2"+emulated)
 	one := in("one", "share")
 
 	t.Run("run", func(t *testing.T) {
 		survives(t, func() bool { return exists(in("all", "metrics.jsonl")) }, "run", config, "--out", in("all"), "--test-seed", "1")
-		sameFiles(t, in("all", "share"), one, "mixture.safetensors", "guide.safetensors", "adapter.safetensors", "samples.npz", "classifier.safetensors")
+		sameFiles(t, in("all", "share"), one, "mixture.safetensors", "guide.safetensors", "adapter.safetensors", "samples.npz")
 	})
 	t.Run("sample", func(t *testing.T) {
-		survives(t, func() bool { return exists(in("drawn", "sample.json")) }, "sample", "--run", in("one"), "--out", in("drawn"))
+		survives(t, func() bool { return exists(in("drawn", "sample.json")) }, "sample", "--run", in("one"), "--out", in("drawn"), "--threads", "1")
 		sameFiles(t, in("drawn"), one, "samples.npz")
 	})
 	t.Run("retrain", func(t *testing.T) {

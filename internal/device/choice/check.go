@@ -77,10 +77,14 @@ func check(d device.Device) error {
 	}
 	// Work is fitted to fewer lanes, and which card or worker gets an example must not change its bits either.
 	first := got[:len(got)/examples]
-	if err := cmp.Or(checkLastLane(d, first), checkLastLane(device.Fit(d, 1), first)); err != nil {
+	few := device.Fit(d, examples)
+	if err = checkLastLane(d, first); err == nil && few.Lanes() < d.Lanes() {
+		err = checkLastLane(few, first)
+	}
+	if err != nil {
 		return err
 	}
-	return checkClipping(d, examples)
+	return checkClipping(few, examples)
 }
 
 // checkLastLane moves the first example to the last lane, and fills all others with NaN. The sensitivity rests on
