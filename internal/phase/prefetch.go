@@ -10,7 +10,7 @@ import (
 )
 
 // PrefetchImages bounds the vectors that wait in memory for their units' turn.
-const PrefetchImages = 1024
+const PrefetchImages = statistics.AtOnce
 
 // A Prefetcher is the task of a phase that caches what it measures of each image. It computes what some units are
 // missing on the device, and then lets task.Blocks sum those units.

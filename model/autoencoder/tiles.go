@@ -87,7 +87,7 @@ const (
 	tileOutput = "result"
 )
 
-// mostMemory bounds what the streams of a half take together, in bytes, if there are several:
+// mostMemory bounds what the streams of a half take together on a processor or on one GPU, in bytes, if there are several:
 // fewer threads compute a large autoencoder.
 const mostMemory = 4 << 30
 
@@ -109,7 +109,8 @@ func (a *Autoencoder) newHalf(dev device.Device, threads int, latent device.Shap
 	if h.exe, err = dev.Compile(list); err != nil {
 		return nil, err
 	}
-	streams := max(1, min(dev.Streams(threads), int(mostMemory/max(1, h.exe.Memory().ArenaPerStream))))
+	onEach := max(1, int(mostMemory/max(1, h.exe.Memory().ArenaPerStream)))
+	streams := max(1, min(dev.Streams(threads), len(device.Cards(dev))*onEach))
 	h.streams = make(chan device.Stream, streams)
 	for range streams {
 		h.streams <- nil

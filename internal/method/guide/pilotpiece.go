@@ -51,7 +51,7 @@ func (s *schedule) pilotFeatures(ctx context.Context, g *sampler.Generator, body
 	if err != nil {
 		return nil, err
 	}
-	g.Device = device.Fit(g.Device, len(piece.images))
+	g.Device = device.Spread(g.Device, len(piece.images), s.Steering.Cohort, g.Threads)
 	if err := s.release((*training).hasMeans).steerPilot(ctx, g, piece); err != nil {
 		return nil, err
 	}

@@ -27,8 +27,12 @@ type Extractor struct {
 	loaders             int // goroutines that fill the lanes of one stream
 }
 
+// AtOnce is how many examples callers should give Extract to keep all streams of a device at work.
+const AtOnce = 1024
+
 // NewExtractor compiles a network for images of a shape.
 func NewExtractor(n Network, shape device.Shape, encoder *vit.Model, dev device.Device, threads int) (*Extractor, error) {
+	dev = device.Spread(dev, AtOnce, 1, threads)
 	g := NewGraph(shape, encoder)
 	vector := n.Record(g)
 	g.Output(outputName, vector)
