@@ -312,7 +312,7 @@ class Store:
         """Fails unless each class has spots of the stored images' contrast, and the brightest class at their places."""
         now, was = (brightest_squares(self.folder / name) for name in (file, stored))
         contrasts = [{label: fmean(c for c, _ in own) for label, own in these.items()} for these in (was, now)]
-        compare(*contrasts, "/means", FRESH_TOLERANCE)
+        compare(contrasts[0], contrasts[1], "/means", FRESH_TOLERANCE)
         spotted = max(was, key=contrasts[0].__getitem__)
         near = fmean(any(math.dist(place, known) <= 6 for _, known in was[spotted]) for _, place in now[spotted])
         require(near >= 0.75, f"only {near:.0%} of the spots lie where stored ones do")
