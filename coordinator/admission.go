@@ -314,7 +314,7 @@ func (r RunIdentity) nameTags(key []byte) ([]tags.Tag, error) {
 
 func errOtherCohort(domain string, cohort int) error {
 	return fmt.Errorf("some of the units belong to cohort %d of data domain %q, and would pay twice; "+
-		"'dploda init FOLDER --name %[2]s' writes a config that leaves them out", cohort, domain)
+		"'dploda init FOLDER --name %[2]s --nominal-size N' writes a config that leaves them out", cohort, domain)
 }
 
 func errShared(domain string, public bool) error {

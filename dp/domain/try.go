@@ -46,7 +46,7 @@ func TryAdmit(trial *ledger.Machine, a ledger.Admit) (ledger.Admit, error) {
 	}
 	if name, _ := SplitCohort(a.Domain); d.Charged {
 		err = fmt.Errorf("%w; new patients, or other units that no run has read, get a budget of their own as a cohort, "+
-			"from 'dploda init FOLDER --name %s'", err, name)
+			"from 'dploda init FOLDER --name %s --nominal-size N'", err, name)
 	}
 	if enough, ok := raise(trial, d, a); ok {
 		err = fmt.Errorf("%w; 'dploda domain revise %s --epsilon %g --reason TEXT' would make room for it, "+
