@@ -79,8 +79,8 @@ func (s *privatePhase) readPushed(sections []checkpoint.Section) (func() ([]byte
 	return func() ([]byte, error) { return s.take(n) }, err
 }
 
-// take: that the leader goes on from a state proves its Commit, which the ledger here may
-// not show yet.
+// take applies a noised sum on a follower. The leader builds a sum only on a committed state, so the sum
+// proves that Commit even if this replica's ledger does not show it yet.
 func (s *privatePhase) take(n noisedSum) ([]byte, error) {
 	switch {
 	case s.Applied == int(n.from.step)+1 && s.ahead == n.charge: // the leader asks again

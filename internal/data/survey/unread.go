@@ -176,7 +176,8 @@ func (p *Proposal) askAboutUnread(t datadir.Dir, all []datadir.File, files []str
 	}
 }
 
-// accountFor speaks of all that the first of some pairings leaves unread of some files.
+// accountFor tells the owner which annotations among the files stay unread when found[0], the best pairing of images and
+// annotations, is used.
 func (p *Proposal) accountFor(t datadir.Dir, found []*pairing, files []string) {
 	best, given := found[0], p.given.Annotations
 	for _, other := range found[1:] {

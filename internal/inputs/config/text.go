@@ -8,8 +8,8 @@ import (
 	"github.com/goccy/go-yaml"
 )
 
-// The keys of the first release, in its order, by section. These lists never change: they are
-// what a coordinator knows that tells nothing of itself.
+// The keys of the first release, in its order, by section. These lists never change: a coordinator
+// that does not report its keys is assumed to know exactly these.
 var (
 	FirstRunKeys = map[string]string{
 		"":                       "name seed data base privacy prototypes adapter finetune sample evaluate workers checkpoint_every",
