@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"gonum.org/v1/gonum/floats"
+
 	"github.com/dploda/dploda/internal/nn/classifier"
 )
 
@@ -117,20 +119,12 @@ func apart(images classifier.Images, n int, mean []float64) (difference, correla
 		for k, v := range images.Image(i) {
 			rest[k] = float64(v) - mean[k]
 		}
-		x, y := 0, 0 // counted, since a division for each pixel would take most of the time
-		for k, v := range rest {
-			squares += v * v
-			if x > 0 {
-				right += v * rest[k-1]
-			}
-			if y > 0 {
-				down += v * rest[k-w]
-			}
-			if x > 0 && y > 0 {
-				diagonal += v * rest[k-w-1]
-			}
-			if x++; x == w {
-				x, y = 0, (y+1)%h
+		for first := 0; first < len(rest); first += w {
+			row := rest[first:][:w]
+			squares, right = squares+floats.Dot(row, row), right+floats.Dot(row[1:], row[:w-1])
+			if first/w%h > 0 {
+				above := rest[first-w:][:w]
+				down, diagonal = down+floats.Dot(row, above), diagonal+floats.Dot(row[1:], above[:w-1])
 			}
 		}
 	}

@@ -3,6 +3,7 @@ package texture
 import (
 	"math"
 	"slices"
+	"sync"
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/device/numeric/fmath"
@@ -84,7 +85,11 @@ func Filters(channels int) (weights, biases []float32) {
 }
 
 // PositionPlanes are the channels that say where a pixel lies. Those that every level has depend only on its distance from the middle.
+// Its callers share them, and must not change them.
 func PositionPlanes(h, w int) []float32 {
+	if known, ok := positionPlanes.Load([2]int{h, w}); ok {
+		return known.([]float32)
+	}
 	planes := make([]float32, (positions+morePositions)*h*w)
 	for i := range h * w {
 		y, x := float32(2*(i/w)+1-h)/float32(h), float32(2*(i%w)+1-w)/float32(w)
@@ -96,5 +101,9 @@ func PositionPlanes(h, w int) []float32 {
 			planes[c*h*w+i] = v
 		}
 	}
+	positionPlanes.Store([2]int{h, w}, planes)
 	return planes
 }
+
+// positionPlanes caches PositionPlanes by their size, since a GPU asks for them in every plan of every list.
+var positionPlanes sync.Map

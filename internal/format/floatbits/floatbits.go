@@ -59,6 +59,13 @@ func AddBFloat16(dst []float32, scale float32, data []byte) error {
 	if len(data) != 2*len(dst) {
 		return fmt.Errorf("%d bytes do not hold %d bfloat16 values", len(data), len(dst))
 	}
+	for ; len(dst) >= 4 && len(data) >= 8; dst, data = dst[4:], data[8:] { // unrolled, without bounds checks
+		first, second := binary.LittleEndian.Uint32(data), binary.LittleEndian.Uint32(data[4:])
+		dst[0] += float32(scale * math.Float32frombits(first<<16))
+		dst[1] += float32(scale * math.Float32frombits(first&^0xffff))
+		dst[2] += float32(scale * math.Float32frombits(second<<16))
+		dst[3] += float32(scale * math.Float32frombits(second&^0xffff))
+	}
 	for i := range dst {
 		dst[i] += float32(scale * math.Float32frombits(uint32(binary.LittleEndian.Uint16(data[2*i:2*i+2]))<<16))
 	}

@@ -62,6 +62,9 @@ func EncodeSets(sets map[string]dataset.Dataset) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	for len(header)%4 != 3 { // a device takes aligned pixels without a copy
+		header = append(header, ' ')
+	}
 	out := slices.Grow(append(header, '\n'), pixels)
 	for _, name := range names {
 		for i := range sets[name].Len() {

@@ -34,9 +34,12 @@ func applyCovariance(vectors, rows []float32, dim int, ridge float32) {
 	const cached = 1 << 16 // values of a block of rows, which stays in the cache
 	previous := Scaled(float32(dim)/float32(len(rows)), vectors)
 	Scale(vectors, ridge)
-	for block := range slices.Chunk(rows, max(1, cached/dim/matVecRows)*matVecRows*dim) {
-		for at := 0; at < len(vectors); at += dim {
-			AddRows(vectors[at:][:dim], MatVec(block, previous[at:][:dim]), block)
+	for block := range slices.Chunk(rows, max(cached/dim/4, 1)*4*dim) { // kernels multiply four rows at a time
+		n := len(block) / dim
+		coordinates := make([]float32, len(vectors)/dim*n)
+		products(coordinates, block, previous, dim)
+		for i := range len(vectors) / dim {
+			AddRows(vectors[i*dim:][:dim], coordinates[i*n:][:n], block)
 		}
 	}
 }

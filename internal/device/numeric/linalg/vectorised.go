@@ -2,7 +2,6 @@ package linalg
 
 import (
 	"math"
-	"slices"
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 )
@@ -42,27 +41,42 @@ func Inner(a, b []float32) float32 {
 	return addUp(0, lanes[:]) + Dot(a[whole*kernel.Lanes:], b[whole*kernel.Lanes:])
 }
 
-// matVecRows is how many rows MatVec takes at once, so that their chains overlap.
-const matVecRows = 6
+// productRows is how many rows of a matrix products takes at once, so that their chains overlap.
+const productRows = 12
 
 // MatVec returns the [Inner] of x with each row of a matrix. The length of x is a multiple of 16.
 func MatVec(matrix, x []float32) []float32 {
-	var rows, sums [matVecRows]int32
-	for i := range rows {
-		rows[i], sums[i] = int32(i*len(x)), int32(i*kernel.Lanes)
+	y := make([]float32, len(matrix)/len(x))
+	products(y, matrix, x, len(x))
+	return y
+}
+
+// products sets y, [vector][row], to the [Inner] of each of some vectors with each row of a matrix. dim is a multiple of 16.
+func products(y, matrix, vectors []float32, dim int) {
+	const together = 3 // vectors
+	var offsets, byRow [productRows]int32
+	var byVector [together]int32
+	for i := range offsets {
+		offsets[i], byRow[i] = int32(i*dim), int32(i*kernel.Lanes)
 	}
-	var lanes [matVecRows * kernel.Lanes]float32
-	y := make([]float32, 0, len(matrix)/len(x))
-	for part := range slices.Chunk(matrix, matVecRows*len(x)) {
-		n := len(part) / len(x)
-		kernel.LaneProduct(lanes[:], x, part, &kernel.ProductSpec{
-			A: origin, B: rows[:n], DstO: origin, DstT: sums[:n], Rows: 1, Cols: len(x) / kernel.Lanes, APix: kernel.Lanes, BPix: kernel.Lanes,
-		}, false)
-		for _, at := range sums[:n] {
-			y = append(y, addUp(0, lanes[at:][:kernel.Lanes]))
+	for i := range byVector {
+		byVector[i] = int32(i * productRows * kernel.Lanes)
+	}
+	var lanes [together * productRows * kernel.Lanes]float32
+	rows, count := len(matrix)/dim, len(vectors)/dim
+	for row := 0; row < rows; row += productRows {
+		for vector := 0; vector < count; vector += together {
+			m, n := min(together, count-vector), min(productRows, rows-row)
+			kernel.LaneProduct(lanes[:], vectors[vector*dim:], matrix[row*dim:], &kernel.ProductSpec{
+				A: offsets[:m], B: offsets[:n], DstO: byVector[:m], DstT: byRow[:n], Rows: 1, Cols: dim / kernel.Lanes, APix: kernel.Lanes, BPix: kernel.Lanes,
+			}, false)
+			for i, first := range byVector[:m] {
+				for j, at := range byRow[:n] {
+					y[(vector+i)*rows+row+j] = addUp(0, lanes[first+at:][:kernel.Lanes])
+				}
+			}
 		}
 	}
-	return y
 }
 
 // Norm is the L2 norm, but at least 1e-10, so that it can divide.
