@@ -9,11 +9,11 @@ import (
 
 // These ops steer images by gradient descent.
 
-// ByExample reports whether an op is one of them, or a [Warp]. A processor computes them an example at a time,
+// ByExample reports whether an op is one of them, a [Warp] or [Blobs]. A processor computes them an example at a time,
 // and values that only they use are float32 on every device.
 func ByExample(op Op) bool {
 	switch op.(type) {
-	case *Texture, *TextureBackward, *Crop, *CropBackward, *Match, *Momentum, *Step, *Warp:
+	case *Texture, *TextureBackward, *Crop, *CropBackward, *Match, *Momentum, *Step, *Warp, *CropMap, *Blobs:
 		return true
 	}
 	return false
@@ -46,7 +46,7 @@ type CropBackward struct {
 }
 
 // Match sets D to where the statistics X should move, so that a cohort's members with one target have that mean,
-// and a classifier recognises each. It is the one op in which lanes influence each other, so a list
+// and a classifier recognises each. Lanes influence each other in it, so a list
 // that has it must never see private images.
 //
 // A member's features are f = (X - Centre)·Gains. Where X is shorter than Centre, it stands for the last values,

@@ -21,7 +21,7 @@ type Prefetcher struct {
 	Caches []Dropper
 	// Compile, unless nil, makes the Extractor, which so takes the device's memory only from the phase's first step on.
 	Compile func() (*statistics.Extractor, error)
-	// Missing returns those of a unit's images that the next step reads and no cache holds. It is nil if none needs the device.
+	// Missing returns those of a unit's images that the next step reads and no cache holds.
 	Missing func(images []uint32) []uint32
 	// Example, unless nil, is Worker.Example.
 	Example func(image, copy int) statistics.Example
@@ -65,9 +65,6 @@ func WithProgress(ctx context.Context, report func(share float64)) context.Conte
 
 // Accumulate implements worker.Task.
 func (p *Prefetcher) Accumulate(ctx context.Context, step uint64, key [32]byte, ids []uint32, sum []int32) error {
-	if p.Missing == nil {
-		return p.Blocks.Accumulate(ctx, step, key, ids, sum)
-	}
 	report, shown := ctx.Value(progressKey{}).(func(float64))
 	if !shown {
 		report = func(float64) {}
@@ -100,7 +97,9 @@ func (p *Prefetcher) prefetch(ctx context.Context, ids []uint32, reached func(un
 	}
 	compute := p.Compute
 	if compute == nil {
-		compute = p.extract
+		compute = func(ctx context.Context, images []uint32, reached func(int)) ([][]float32, error) {
+			return p.ExtractBy(ctx, p.Extractor, images, reached)
+		}
 	}
 	vectors, err := compute(ctx, missing, func(j int) { reached(float64(n*(j+1)) / float64(len(missing))) })
 	p.vectors = make(map[int][]float32, len(missing))
@@ -110,8 +109,12 @@ func (p *Prefetcher) prefetch(ctx context.Context, ids []uint32, reached func(un
 	return n, err
 }
 
-func (p *Prefetcher) extract(ctx context.Context, images []uint32, reached func(image int)) ([][]float32, error) {
-	return p.Extract(ctx, len(images), func(j int) statistics.Example {
+// ExtractBy is Compute by an extractor, which may be nil if there are no images.
+func (p *Prefetcher) ExtractBy(ctx context.Context, e *statistics.Extractor, images []uint32, reached func(image int)) ([][]float32, error) {
+	if len(images) == 0 {
+		return nil, nil
+	}
+	return e.Extract(ctx, len(images), func(j int) statistics.Example {
 		if reached(j); p.Example != nil {
 			return p.Example(int(images[j]), 0)
 		}

@@ -106,6 +106,10 @@ func (c *compiler) exampleStep(op device.Op) step {
 		return c.cropBackward(o)
 	case *device.Warp:
 		return c.warp(o)
+	case *device.CropMap:
+		return c.cropMap(o)
+	case *device.Blobs:
+		return c.blobs(o)
 	case *device.Match:
 		return c.match(o)
 	case *device.Momentum:

@@ -36,6 +36,10 @@ func (c *compiler) steering(op device.Op) step {
 		w.crop("crop_backward", o.DX, o.DY, o.Box, o.Accumulate)
 	case *device.Warp:
 		w.warp(o)
+	case *device.CropMap:
+		w.cropMap(o)
+	case *device.Blobs:
+		w.blobs(o)
 	case *device.Match:
 		w.match(o)
 	case *device.Momentum:

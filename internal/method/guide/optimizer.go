@@ -43,7 +43,7 @@ func (r *release) newOptimizer(gen *sampler.Generator, p pass) (_ *optimizer, er
 	o, g, number := &optimizer{settings: r.settings, pass: p, loaders: gen.Loaders()}, statistics.NewGraph(p.shape, gen.Encoder), device.Shape{C: 1, H: 1, W: 1}
 	class, velocity, averaging := g.Index(className, r.Classes), g.Input(velocityName, p.shape), g.Input(averagingName, number)
 	decay := p.Momentum
-	g.Steers = true
+	g.Steers, g.Cohort = true, r.Steering.Cohort
 	link, annotated := sampler.First[statistics.Regional](gen)
 	if annotated && p.shape == r.image() {
 		o.regional = link.NewPass()

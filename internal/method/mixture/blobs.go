@@ -1,12 +1,12 @@
 package mixture
 
 import (
-	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/method/mixture/blob"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/sampler"
+	"github.com/dploda/dploda/internal/phase/statistics"
 )
 
 // blobName is a sample's block that holds its blob's row, column, radius and contrast.
@@ -17,21 +17,40 @@ func (s spec) hasBlobs() bool { return s.Blobs != [3]int{} }
 // image returns the shape of the images in which blobs are sought and painted.
 func (s spec) image() device.Shape { return device.Shape{C: s.Blobs[0], H: s.Blobs[1], W: s.Blobs[2]} }
 
+// seeksBlobs reports whether the next step reads blobs in the place of codes.
+func (f *fit) seeksBlobs() bool { return f.stage() == blobCountStage || f.stage() == blobStage }
+
 // A blobReader measures the blobs of private images on a worker.
 type blobReader struct {
-	fit   *fit
-	data  dataset.Dataset
-	cache *phase.Cache[blob.Blob]
+	fit      *fit
+	worker   *phase.Worker
+	cache    *phase.Cache[blob.Blob]
+	detector *statistics.Extractor // from the first stage of blobs on
 }
 
-func newBlobReader(f *fit, data dataset.Dataset) *blobReader {
-	return &blobReader{f, data, phase.NewCache[blob.Blob](data.Len(), blob.Bytes(f.image()))}
+func newBlobReader(f *fit, w *phase.Worker) *blobReader {
+	return &blobReader{fit: f, worker: w, cache: phase.NewCache[blob.Blob](w.Data.Len(), blob.Bytes(f.image()))}
 }
 
-// add adds an image's values for a stage of blobs to its class's row.
-func (r *blobReader) add(image int, group func(int) []float32) {
-	pixels := func() []float32 { return phase.Levels(r.data.Image(image)) }
-	blobs, class := r.cache.Get(image, func() []blob.Blob { return blob.Detect(pixels(), r.fit.image()) }), r.data.Label(image)
+func (r *blobReader) compile() (err error) {
+	if r.detector == nil {
+		r.detector, err = statistics.NewExtractor(blob.Detector{}, r.fit.image(), nil, r.worker.Device, r.worker.Threads)
+	}
+	return err
+}
+
+// Drop implements worker.Dropper.
+func (r *blobReader) Drop() {
+	if r.cache.Drop(); r.detector != nil {
+		device.Close(r.detector.Executable)
+	}
+	r.detector = nil
+}
+
+// add adds an image's values for a stage of blobs to its class's row. Unless the image is cached, it takes the detector's vector.
+func (r *blobReader) add(image int, vector []float32, group func(int) []float32) {
+	pixels := func() []float32 { return phase.Levels(r.worker.Data.Image(image)) }
+	blobs, class := r.cache.Get(image, func() []blob.Blob { return blob.Best(vector, r.fit.image()) }), r.worker.Data.Label(image)
 	if r.fit.stage() == blobCountStage {
 		blob.Count(group(class), blobs)
 	} else {

@@ -1,6 +1,7 @@
 package mixture
 
 import (
+	"context"
 	"slices"
 	"sync"
 
@@ -34,14 +35,14 @@ type mixtureTask struct {
 
 func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (phase.Task, error) {
 	t := &mixtureTask{fit: newFit(p.spec, m), row: w.Row}
-	t.Prefetcher = phase.Prefetcher{Data: w.Data, Blocks: task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, Unit: t.unit, SetState: t.setState}}
+	t.Prefetcher = phase.Prefetcher{Data: w.Data, Missing: t.missing, Compute: t.compute, Blocks: task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, Unit: t.unit, SetState: t.setState}}
 	for _, b := range p.spec.blocks {
 		cache := phase.NewCache[byte](w.Data.Len(), termBytes*b.terms)
 		t.readers, t.terms, t.Caches = append(t.readers, b.read(p.run, w)), append(t.terms, cache), append(t.Caches, cache)
 	}
 	if p.spec.hasBlobs() {
-		t.blobs = newBlobReader(t.fit, w.Data)
-		t.Caches = append(t.Caches, t.blobs.cache)
+		t.blobs = newBlobReader(t.fit, w)
+		t.Caches = append(t.Caches, t.blobs)
 	}
 	t.codes.New = func() any { return new(make([]float32, p.spec.terms)) }
 	_ = t.setState(t.fit.broadcast().State()) // a forecast times a step without setting any
@@ -57,9 +58,6 @@ func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (phase.Task, erro
 		}
 		return some
 	}
-	t.Missing = func(images []uint32) []uint32 {
-		return slices.DeleteFunc(t.selected(images), func(image uint32) bool { return t.terms[i].Has(int(image)) })
-	}
 	network, err := p.spec.blocks[i].network(p.run, true)
 	t.Compile = func() (*statistics.Extractor, error) {
 		return statistics.NewExtractor(network, p.run.Base.Codec().Image, p.run.Encoder, w.Device, w.Threads)
@@ -69,6 +67,9 @@ func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (phase.Task, erro
 
 func (t *mixtureTask) setState(state []byte) error {
 	err := t.fit.broadcast().SetState(state)
+	if err == nil && t.fit.seeksBlobs() {
+		err = t.blobs.compile()
+	}
 	for i, b := range t.fit.blocks {
 		if register := t.readers[i].register; register != nil {
 			means := rows(t.fit.templates, t.fit.terms)
@@ -82,6 +83,23 @@ func (t *mixtureTask) setState(state []byte) error {
 	return err
 }
 
+func (t *mixtureTask) missing(images []uint32) []uint32 {
+	i := t.fit.onDevice()
+	return slices.DeleteFunc(t.selected(images), func(image uint32) bool {
+		if t.fit.seeksBlobs() {
+			return t.blobs.cache.Has(int(image))
+		}
+		return i < 0 || t.terms[i].Has(int(image))
+	})
+}
+
+func (t *mixtureTask) compute(ctx context.Context, images []uint32, reached func(image int)) ([][]float32, error) {
+	if t.fit.seeksBlobs() {
+		return t.ExtractBy(ctx, t.blobs.detector, images, reached)
+	}
+	return t.ExtractBy(ctx, t.Extractor, images, reached)
+}
+
 func (t *mixtureTask) unit(dst *clip.Vector, images []uint32) {
 	if images = t.selected(images); len(images) > 0 {
 		t.fit.estimator().Contribute(dst, images, t.add)
@@ -91,8 +109,8 @@ func (t *mixtureTask) unit(dst *clip.Vector, images []uint32) {
 // add adds an image's values to a unit's contribution. It rounds the code to bfloat16 whether or not the caches have
 // room, so that a contribution does not depend on them.
 func (t *mixtureTask) add(image int, group func(int) []float32) {
-	if stage := t.fit.stage(); stage == blobCountStage || stage == blobStage {
-		t.blobs.add(image, group)
+	if t.fit.seeksBlobs() {
+		t.blobs.add(image, t.Prefetched(image), group)
 		return
 	}
 	pooled := t.codes.Get().(*[]float32)

@@ -17,7 +17,9 @@ type Graph struct {
 	Encoder *vit.Model // the run's, or nil
 	// Steers says that the list moves synthetic images. Others may see private ones, and have the encoder's arithmetic.
 	Steers   bool
+	Cohort   int          // so many consecutive lanes are steered together
 	Regional RegionalPass // nil unless the list steers regions too
+	box      device.Value
 	set      []func(device.Executable) error
 	err      error
 }
@@ -25,7 +27,7 @@ type Graph struct {
 // NewGraph is for images of a shape.
 func NewGraph(shape device.Shape, encoder *vit.Model) *Graph {
 	b := device.NewBuilder()
-	return &Graph{Builder: b, Image: b.Input(ImageName, shape), Encoder: encoder}
+	return &Graph{Builder: b, Image: b.Input(ImageName, shape), Encoder: encoder, Cohort: 1, box: device.NoValue}
 }
 
 // Constant declares a frozen parameter with its values.
@@ -34,9 +36,17 @@ func (g *Graph) Constant(name string, values []float32, dims ...int) device.Para
 	return g.Param(name, false, dims...)
 }
 
-// Cropped resamples the part of the image that the input BoxName gives.
+// Box is the input BoxName, which is a part of the image.
+func (g *Graph) Box() device.Value {
+	if g.box == device.NoValue {
+		g.box = g.Input(BoxName, device.Shape{C: 4, H: 1, W: 1})
+	}
+	return g.box
+}
+
+// Cropped resamples that part.
 func (g *Graph) Cropped(height, width int) device.Value {
-	return g.Crop(g.Image, g.Input(BoxName, device.Shape{C: 4, H: 1, W: 1}), height, width)
+	return g.Crop(g.Image, g.Box(), height, width)
 }
 
 // Network puts the encoder on the graph.

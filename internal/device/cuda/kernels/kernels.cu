@@ -1,7 +1,9 @@
 // All kernels, in one unit of compilation.
 #include "adapter.cuh"
 #include "attention.cuh"
+#include "blobs.cuh"
 #include "convolution.cuh"
+#include "cropmap.cuh"
 #include "gradient.cuh"
 #include "loss.cuh"
 #include "noise.cuh"

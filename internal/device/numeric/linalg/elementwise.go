@@ -30,11 +30,5 @@ func Rectify(x []float32) { kernel.MultiplySign(x, x, x) }
 // Clamp limits x to [-limit, limit], and reports whether every value was a number. NaN stays.
 func Clamp(x []float32, limit float32) bool { return kernel.Clamp(x, limit) }
 
-// ArgMax returns the first index of the greatest value, and 0 if there is none.
-func ArgMax(x []float32) int {
-	_, i := kernel.ArgMinMax(x)
-	return i
-}
-
 // Log is the natural logarithm of a positive number.
 func Log(x float32) float32 { return kernel.Log(x) }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/numeric/linalg"
+	"github.com/dploda/dploda/internal/phase/statistics"
 )
 
 // A Blob is a circle across which an image steps the same way in all directions.
@@ -50,18 +51,33 @@ func Bands(s device.Shape) int { return 2 * s.C * (scales(s) - bandScales + 1) }
 // Bytes returns the memory that an image's blobs take.
 func Bytes(s device.Shape) int { return 20 * Bands(s) }
 
-// Detect returns the best blob of each band, among the bright and among the dark ones of each opponent channel.
-func Detect(image []float32, s device.Shape) (blobs []Blob) {
-	c := newCircles(s)
-	for _, weights := range opponents[s.C] {
-		c.load(linalg.Combine(image, weights))
-		var bright, dark []Blob
-		for scale := range scales(s) {
-			c.measure(radiusAt(float32(scale)))
-			bright, dark = append(bright, c.best(1)), append(dark, c.best(-1))
-		}
-		for _, byScale := range [][]Blob{bright, dark} {
-			for first := range scales(s) - bandScales + 1 {
+// Detector is the statistics.Network that measures an image's circles.
+type Detector struct{}
+
+// Record implements statistics.Network.
+func (Detector) Record(g *statistics.Graph) device.Value {
+	s := g.Shape(g.Image)
+	search := device.BlobSearch{Planes: opponents[s.C], Evenness: evenness}
+	for scale := range scales(s) {
+		search.Circles = append(search.Circles, circle(radiusAt(float32(scale))))
+	}
+	return g.Blobs(g.Image, search)
+}
+
+// Augment implements statistics.Network. Blobs are sought in the image as it is.
+func (Detector) Augment(device.Stream, int, statistics.Example) error { return nil }
+
+// Best takes a Detector's vector. It returns the best blob of each band, among the bright and among the dark ones of
+// each opponent channel.
+func Best(vector []float32, s device.Shape) (blobs []Blob) {
+	for channel := range slices.Chunk(vector, len(vector)/s.C) {
+		for sign := range 2 {
+			byScale := make([]Blob, scales(s))
+			for scale := range byScale {
+				v := channel[(2*scale+sign)*device.BlobValues:]
+				byScale[scale] = Blob{Y: v[0], X: v[1], Radius: radiusAt(float32(scale)), Contrast: v[2], Score: v[3]}
+			}
+			for first := range len(byScale) - bandScales + 1 {
 				blobs = append(blobs, slices.MaxFunc(byScale[first:][:bandScales], func(a, b Blob) int { return cmp.Compare(a.Score, b.Score) }))
 			}
 		}
@@ -78,70 +94,15 @@ var opponents = map[int][][]float32{
 // A circle's step is taken in the directions with these cosines. Source: 16 equal angles.
 var cosines = [...]float32{1, 0.924, 0.707, 0.383, 0, -0.383, -0.707, -0.924, -1, -0.924, -0.707, -0.383, 0, 0.383, 0.707, 0.924}
 
-// circles measures the circles of one radius around all pixels of a plane at once.
-type circles struct {
-	h, w, margin, stride    int
-	radius                  float32
-	padded                  []float32 // the plane, with its edges repeated
-	mean, deviation, scores []float32 // of each pixel's steps
-}
-
-// halfWidth returns the distance from a circle at which the inner and the outer pixel are read.
-func halfWidth(radius float32) float32 { return max(1.2, radius/5) }
-
-func newCircles(s device.Shape) *circles {
-	largest := radiusAt(float32(scales(s) - 1))
-	c := &circles{h: s.H, w: s.W, margin: round(largest + halfWidth(largest))}
-	c.stride = s.W + 2*c.margin
-	c.padded = make([]float32, (s.H+2*c.margin)*c.stride)
-	c.mean, c.deviation, c.scores = make([]float32, s.H*s.W), make([]float32, s.H*s.W), make([]float32, s.H*s.W)
-	return c
-}
-
-func (c *circles) load(plane []float32) {
-	for y := range c.h + 2*c.margin {
-		from, to := plane[min(max(y-c.margin, 0), c.h-1)*c.w:][:c.w], c.padded[y*c.stride:][:c.stride]
-		linalg.Fill(to[:c.margin], from[0])
-		copy(to[c.margin:], from)
-		linalg.Fill(to[c.margin+c.w:], from[c.w-1])
-	}
-}
-
-func (c *circles) measure(radius float32) {
+// circle returns a probe across a circle for each direction.
+func circle(radius float32) (probes []device.Probe) {
 	const n = len(cosines)
-	var inner, outer [n]int32
+	halfWidth := max(1.2, radius/5)
 	for i, cosine := range cosines {
-		at := func(distance float32) int32 {
-			return int32((c.margin+round(distance*cosines[(i+n/4)%n]))*c.stride + c.margin + round(distance*cosine))
+		at := func(distance float32) [2]int32 {
+			return [2]int32{int32(round(distance * cosines[(i+n/4)%n])), int32(round(distance * cosine))}
 		}
-		inner[i], outer[i] = at(radius-halfWidth(radius)), at(radius+halfWidth(radius))
+		probes = append(probes, device.Probe{Inner: at(radius - halfWidth), Outer: at(radius + halfWidth)})
 	}
-	c.radius = radius
-	for y := range c.h {
-		linalg.Differences(c.mean[y*c.w:][:c.w], c.deviation[y*c.w:], c.padded[y*c.stride:], inner[:], outer[:])
-	}
-}
-
-// best returns the circle with the highest positive score for steps times sign. Its centre is not on the plane's border.
-func (c *circles) best(sign float32) Blob {
-	linalg.WeightedSum(c.scores, sign, c.mean, -evenness, c.deviation)
-	clear(c.scores[:c.w])
-	clear(c.scores[(c.h-1)*c.w:])
-	for y := range c.h {
-		c.scores[y*c.w], c.scores[(y+1)*c.w-1] = 0, 0
-	}
-	i := linalg.ArgMax(c.scores)
-	if c.scores[i] <= 0 {
-		return Blob{}
-	}
-	score := func(i int) float32 { return float32(sign*c.mean[i]) - float32(evenness*c.deviation[i]) }
-	return Blob{
-		Y: float32(i/c.w) + vertex(score(i-c.w), score(i), score(i+c.w)), X: float32(i%c.w) + vertex(score(i-1), score(i), score(i+1)),
-		Radius: c.radius, Contrast: sign * c.mean[i], Score: score(i),
-	}
-}
-
-// vertex returns where the parabola through three consecutive values peaks, within half a step of the middle one.
-func vertex(before, middle, after float32) float32 {
-	return min(max((after-before)/(2*max(middle-before+(middle-after), 1e-12)), -0.5), 0.5)
+	return probes
 }

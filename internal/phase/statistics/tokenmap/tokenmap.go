@@ -7,8 +7,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/numeric/fmath"
-	"github.com/dploda/dploda/internal/device/numeric/linalg"
+	"github.com/dploda/dploda/internal/device/numeric/dct"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/phase/statistics"
@@ -50,46 +49,9 @@ func (s Shape) Len() int { return s.Grid[0] * s.Grid[1] * s.Channels }
 // WholeBox is the crop of a whole image.
 func WholeBox(*draws.Stream) []float32 { return []float32{0, 0, 1, 1} }
 
-// cosines are the DCT's basis at the centres of a grid within a box: [token][frequency].
-func (s Shape) cosines(box []float32, grid [2]int) (matrix []float32) {
-	var axes [2][]float32 // [token along the axis][frequency]
-	for axis, n := range s.Grid {
-		axes[axis] = make([]float32, 0, grid[axis]*n)
-		for i := range grid[axis] {
-			at := float64(box[axis] + box[2+axis]*(float32(i)+0.5)/float32(grid[axis]))
-			for k := range n {
-				axes[axis] = append(axes[axis], float32(fmath.Cos(math.Pi*float64(k)*at))*linalg.Sqrt(float32(min(k+1, 2))/float32(n)))
-			}
-		}
-	}
-	matrix = make([]float32, len(axes[0])*len(axes[1]))
-	rest := matrix
-	for down := range slices.Chunk(axes[0], s.Grid[0]) {
-		for across := range slices.Chunk(axes[1], s.Grid[1]) {
-			for _, v := range down {
-				row := rest[:len(across)]
-				for j, u := range across {
-					row[j] = v * u
-				}
-				rest = rest[len(across):]
-			}
-		}
-	}
-	return matrix
-}
-
-// Crop interpolates a map at the tokens of a grid within a box.
-func (s Shape) Crop(coefficients, box []float32, grid [2]int) []float32 {
-	tokens, cosines, n := make([]float32, grid[0]*grid[1]*s.Channels), s.cosines(box, grid), s.Grid[0]*s.Grid[1]
-	for i := range grid[0] * grid[1] {
-		linalg.AddRows(tokens[i*s.Channels:][:s.Channels], cosines[i*n:][:n], coefficients)
-	}
-	return tokens
-}
-
 // Transform appends the DCT of a whole image's tokens.
 func (s Shape) Transform(g *statistics.Graph, tokens device.Value) device.Value {
-	n, inverse := s.Grid[0]*s.Grid[1], s.cosines(WholeBox(nil), s.Grid)
+	n, inverse := s.Grid[0]*s.Grid[1], dct.Cosines(s.Grid, WholeBox(nil), s.Grid)
 	forward := make([]float32, n*n)
 	for i, v := range inverse {
 		forward[i%n*n+i/n] = v

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/numeric/dct"
 	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/phase/statistics"
@@ -23,7 +24,7 @@ func TestACropOfAMapHasTheTokensAtItsPlaces(t *testing.T) {
 	view := View{s.Layers, s.Grid, WholeBox, p.Project}
 	tokens := statisticstest.Extract(t, view, image, encoder, x...)[0]
 	view.Head = func(g *statistics.Graph, net *vit.Network) device.Value { return s.Transform(g, p.Project(g, net)) }
-	got := s.Crop(statisticstest.Extract(t, view, image, encoder, x...)[0], []float32{0.25, 0.5, 0.5, 0.5}, [2]int{2, 3})
+	got := dct.Interpolate(statisticstest.Extract(t, view, image, encoder, x...)[0], s.Grid, []float32{0.25, 0.5, 0.5, 0.5}, [2]int{2, 3})
 	want := slices.Concat(tokens[9*s.Channels:12*s.Channels], tokens[15*s.Channels:18*s.Channels])
 	if linalg.AddScaled(got, -1, want); !(linalg.Norm(got) < 1e-5*linalg.Norm(want)) {
 		t.Errorf("tokens of norm %v are off by %v", linalg.Norm(want), linalg.Norm(got))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/internal/device/numeric/dct"
 	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/phase/sampler"
@@ -48,7 +49,7 @@ func TestTokensMoveTowardTheirOwnMap(t *testing.T) {
 	k, view := checked(t, encoder)
 	s, target := k.settings, make([]float32, k.settings.Map.Len())
 	statisticstest.Random(1).Normals(target[s.Map.Channels:])
-	wanted := s.Map.Crop(target, k.encoder.Box(statisticstest.Random(0)), s.Grid)
+	wanted := dct.Interpolate(target, s.Map.Grid, k.encoder.Box(statisticstest.Random(0)), s.Grid)
 	for _, sign := range []float32{1, -1} {
 		c := sampler.Cohort{Images: x, Targets: map[string][][]float32{tokenmap.Name: [][]float32{linalg.Scaled(sign, target)}}, Random: statisticstest.Random(0)}
 		gradient := statisticstest.Gradient(t, cpu.New(), k, image, encoder, c, make([]float32, k.Dim()))
