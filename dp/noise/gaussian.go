@@ -149,7 +149,10 @@ func (g gaussian) draw(s *stream) int64 {
 		negative := a>>51&1 == 1
 		u := a & (1<<51 - 1)
 		if i == tailCell {
-			if v, ok := g.refine(tailCandidate(s), s, wordBits); ok {
+			c := tailCandidate(s)
+			c.u.extend(s, wordBits) // nothing can be decided without them
+			c.x.extend(s, wordBits)
+			if v, ok := g.refine(c, s, wordBits); ok {
 				return signed(v, negative)
 			}
 			continue

@@ -3,6 +3,7 @@ package noise
 import (
 	"crypto/aes"
 	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"math"
 	"math/big"
@@ -481,6 +482,18 @@ func TestDrawAllEqualsDraw(t *testing.T) {
 		if fast.word() != slow.word() {
 			t.Errorf("σ = %d: the streams are at different places", sigma)
 		}
+	}
+}
+
+// Seeded runs keep their bytes only while a key gives the same noise.
+func TestAKeyKeepsItsNoise(t *testing.T) {
+	samples, hash := make([]int32, 300_000), sha256.New()
+	fill(samples, 123_457, new([32]byte), 2)
+	if err := binary.Write(hash, binary.LittleEndian, samples); err != nil {
+		t.Fatal(err)
+	}
+	if got := fmt.Sprintf("%.8x", hash.Sum(nil)); got != "59a591909951c2de" {
+		t.Errorf("the noise has the hash %s", got)
 	}
 }
 
