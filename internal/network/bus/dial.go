@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -142,9 +141,10 @@ func (c Credentials) dialOne(ctx context.Context, url, name string, key nkeys.Ke
 	var handshake tls.ConnectionState
 	conn, err := connect(url, name, key, append(c.secure(), keepHandshake(&handshake), nats.SetCustomDialer(way))...)
 	stays := way.release()
+	alert, _ := errors.AsType[*net.OpError](err)
 	switch {
 	// The other side of TLS tells only that it refuses.
-	case err != nil && strings.Contains(err.Error(), "remote error: tls: "):
+	case alert != nil && alert.Op == "remote error":
 		return nil, refusal{fmt.Errorf("the message bus at %s refused the certificate of %v; its log says why", url, c.Identity)}
 	case err != nil:
 		return nil, err

@@ -146,7 +146,7 @@ func (c Credentials) calm(url string) (*Conn, error) {
 	}
 	ignore := nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})
 	n, err := connect(url, label(c.Identity.Peer)+" probe", key, append(c.secure(), ignore)...)
-	if err != nil && strings.Contains(err.Error(), "nkeys not supported") {
+	if errors.Is(err, nats.ErrNkeysNotSupported) {
 		err = fmt.Errorf("the NATS server at %s has no users with keys: %s", url, remedy)
 	}
 	return n, err
@@ -176,12 +176,13 @@ func (c Credentials) Probe() error {
 	defer func() { n.Close(); <-n.Closed() }()
 	s := wire.Subjects{Run: c.Run}
 	for _, try := range []struct {
-		kind, what string
-		do         func() error
+		what string
+		do   func() error
 	}{
-		{"publish", "speak for other workers", func() error { return n.Publish(s.Ring(nobody, nobody, 0, 0), nil) }},
-		{"subscription", "hear what is meant for other workers", func() error { _, err := n.SubscribeSync(s.Down(nobody, nobody)); return err }},
+		{"speak for other workers", func() error { return n.Publish(s.Ring(nobody, nobody, 0, 0), nil) }},
+		{"hear what is meant for other workers", func() error { _, err := n.SubscribeSync(s.Down(nobody, nobody)); return err }},
 	} {
+		earlier := n.LastError() // of the attempt before
 		if err := try.do(); err != nil {
 			return err
 		}
@@ -189,7 +190,7 @@ func (c Credentials) Probe() error {
 			return fmt.Errorf("the NATS server at %s: %w", url, err)
 		}
 		// The server says so before it answers the flush.
-		if err := n.LastError(); !errors.Is(err, nats.ErrPermissionViolation) || !strings.Contains(strings.ToLower(err.Error()), try.kind) {
+		if err := n.LastError(); !errors.Is(err, nats.ErrPermissionViolation) || errors.Is(err, earlier) {
 			return fmt.Errorf("the NATS server at %s lets %v %s: %s", url, c.Identity, try.what, remedy)
 		}
 	}
