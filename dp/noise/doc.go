@@ -51,7 +51,5 @@
 // depend on the number of goroutines. That these bits pass for independent fair ones is
 // the sampler's one computational assumption.
 //
-// Half a million coordinates take 11.5 ms of one thread of an AMD Zen 4, 1.5 % of a step
-// of the demo's network on 512 images, and are drawn while the workers compute
-// (go test ./internal/run/runner -run - -bench NoiseOfAStep).
+// The noise is drawn on all cores while the workers compute (go test ./dp/noise -run - -bench MillionSamples).
 package noise
