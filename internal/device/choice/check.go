@@ -27,7 +27,7 @@ const checkExamples = 4
 func (d *Device) Check() error { return cmp.Or(append(d.checkEach(), nil)...) }
 
 // checkTime is far above what the self-check takes beside other work, and ends the wait for a GPU that hangs.
-const checkTime = 2 * time.Minute
+const checkTime = 5 * time.Minute
 
 func (d *Device) checkEach() []error {
 	failures := make([]error, len(d.cards))
