@@ -148,7 +148,7 @@ func (g *Gradient) Accumulate(ctx context.Context, _ uint64, key [32]byte, ids [
 		eg.Go(func() error {
 			defer threads.Done()
 			err := safeguard.Contain(func() error { return g.consume(ctx, t, d, groups) })
-			if t.resident != nil { // also after an error, or the next share would count these examples
+			if t.resident != nil && t.used { // also after an error, or the next share would count these examples
 				err = cmp.Or(err, t.resident.TakeSum(t.sum[:g.Mechanism.GradientDim()]))
 			}
 			return err

@@ -9,6 +9,8 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/command/audit/canaries"
 	"github.com/dploda/dploda/internal/command/audit/specimen"
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/conformance"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/inputs/config"
@@ -31,6 +33,7 @@ type mode struct {
 	components int                       // of a mixture
 	legacy     bool                      // a score and a guide as earlier releases compute them
 	enlarged   bool                      // with thumbnails and little noise, for the methods that know thumbnails
+	resident   bool                      // the device draws the noise and holds the sum, as a GPU does
 	// instance, unless nil, takes the place of the method's Audit.
 	instance func(r *phase.Run, method phase.Method, steps int) error
 }
@@ -45,7 +48,7 @@ var (
 		{name: "direct", pixel: shiftedBlob, instance: directGuide},
 		{name: "direct by first images", pixel: shiftedBlob, instance: directGuide, legacy: true},
 		{name: "direct with an encoder", pixel: shiftedBlob, instance: directGuideWithEncoder},
-	}}
+	}, "finetune": {{name: "resident", pixel: shiftedBlob, resident: true}}}
 )
 
 func directGuide(r *phase.Run, guide phase.Method, _ int) error {
@@ -68,6 +71,13 @@ const (
 	modePeriod = 6
 	modeImages = 4 * modePeriod
 )
+
+func (m mode) device() device.Device {
+	if m.resident {
+		return conformance.AsResident(cpu.New())
+	}
+	return cpu.New()
+}
 
 // base is for colour images, unless they are latents.
 func (m mode) base(t *testing.T) *pretrained.Base {

@@ -32,22 +32,23 @@ var libraries = []string{"dataset", "dp", "internal/inputs/config", "internal/de
 
 // mayBeUnreached are the statements that no mode needs to reach, each with the reason.
 var mayBeUnreached = map[string]string{
-	"Start: a.KeepClasses(p.run.Base.Base)":  "copies public weights",
-	"Accumulate: clear(sum)":                 "wipes after an error",
-	"Record: p = p.Thumbnails()":             "only steering takes thumbnails",
-	"Encode: net.Int8 = s.Int8":              "only steering has an arithmetic of its own",
-	"Record: g.Steers = true":                "only a forecast times steering",
-	"Record: return n.Network.Record(g)":     "only a forecast times steering",
-	"Compile: return nil, g.err":             "passes an error on",
-	"Encode: return g.Image, nil":            "follows an error",
-	"record: return features, features, nil": "follows an error",
-	"Record: return g.Image":                 "follows an error",
+	"Start: a.KeepClasses(p.run.Base.Base)":                   "copies public weights",
+	"Accumulate: clear(sum)":                                  "wipes after an error",
+	"Accumulate: continue":                                    "skips a thread that got no example, which the test of other workers has",
+	"Fitted: return device.Fit(dev, spec.Workers.MicroBatch)": "depends on the config alone",
+	"Record: p = p.Thumbnails()":                              "only steering takes thumbnails",
+	"Encode: net.Int8 = s.Int8":                               "only steering has an arithmetic of its own",
+	"Record: g.Steers = true":                                 "only a forecast times steering",
+	"Record: return n.Network.Record(g)":                      "only a forecast times steering",
+	"Compile: return nil, g.err":                              "passes an error on",
+	"Encode: return g.Image, nil":                             "follows an error",
+	"record: return features, features, nil":                  "follows an error",
+	"Record: return g.Image":                                  "follows an error",
 	"Encode: g.Fail(fmt.Errorf(\"the guide needs the encoder that it was trained with, whose SHA-256 is %s\", s.Hash))": "makes an error",
 	"selectionByFirstImage: every = max(1, p.run.Spec.Nominal()/phase.UsualBatch)":                                      "depends on the config alone",
 	"State: panic(err) // a field of another type":                                                                      "depends on types alone",
-	"LoadExample: return nil":                       "only pre-training has no class",
-	"measure: return make([]float32, g.features())": "returns a constant",
-	"rotation: return pose.Affine{}":                "returns a constant",
+	"measure: return make([]float32, g.features())":                                                                     "returns a constant",
+	"rotation: return pose.Affine{}":                                                                                    "returns a constant",
 }
 
 // Every statement that a phase's task can reach is run by the test of sensitivity, unless it only
@@ -134,7 +135,7 @@ func loadCode(t *testing.T) *privateCode {
 	exports := map[string]string{}
 	c.importer = importer.ForCompiler(c.files, "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })
 	checker := types.Config{Importer: c.importer}
-	list := json.NewDecoder(bytes.NewReader(goCommand(t, append([]string{"list", "-deps", "-export", "-json"}, privatePackages...)...)))
+	list := json.NewDecoder(bytes.NewReader(goCommand(t, append([]string{"list", "-deps", "-export", "-json", module + "worker"}, privatePackages...)...)))
 	for list.More() {
 		var p struct {
 			ImportPath, Dir, Export string
@@ -142,7 +143,7 @@ func loadCode(t *testing.T) *privateCode {
 			DepOnly                 bool
 		}
 		must(t, list.Decode(&p))
-		if exports[p.ImportPath] = p.Export; p.DepOnly || inTrees(p.ImportPath, readReleased) {
+		if exports[p.ImportPath] = p.Export; p.DepOnly || p.ImportPath == module+"worker" || inTrees(p.ImportPath, readReleased) { // worker only declares an entry
 			continue
 		}
 		c.packages = append(c.packages, p.ImportPath)

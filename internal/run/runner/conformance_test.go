@@ -229,7 +229,7 @@ func TestPhasesHaveTheirSensitivity(t *testing.T) {
 	t.Parallel()
 	eachMode(t, func(t *testing.T, s *subject) {
 		for _, grouped := range []bool{false, true} {
-			units, dev := s.populate(t, grouped), cpu.New()
+			units, dev := s.populate(t, grouped), s.mode.device()
 			last, ids := len(units)-1, idsBelow(len(units))
 			// The first unit becomes an extreme one: of another class, all white, and of other size if grouped.
 			exchanged, white := slices.Clone(units), labelled{bytes.Repeat([]uint8{255}, len(units[0][0].pixels)), 1}
@@ -261,7 +261,7 @@ func TestPhasesSumTheSameOnAnyWorker(t *testing.T) {
 	t.Parallel()
 	full := testtier.Full(t)
 	eachMode(t, func(t *testing.T, s *subject) {
-		units, dev := s.populate(t, true), cpu.New()
+		units, dev := s.populate(t, true), s.mode.device()
 		ids := idsBelow(len(units))
 		slices.Reverse(ids)
 		for _, r := range s.ownReleases(t, units, dev) {
