@@ -1,4 +1,4 @@
-//go:build !simulated
+//go:build cuda && !simulated
 
 package choice
 

@@ -8,7 +8,7 @@ import (
 	"github.com/dploda/dploda/internal/device/cuda/driver"
 )
 
-const canUseGPU = false
+const canUseGPU, simulated = false, false
 
 // machineGPUs does not import the CUDA device, whose kernels would lie in every binary.
 func machineGPUs(string) gpus {
