@@ -303,7 +303,9 @@ func TestPhasesPinTheirContributions(t *testing.T) {
 			fmt.Fprintf(&got, "%s, version %d: %.8x\n", name, task.Version, h.Sum(nil))
 		}
 		for _, m := range s.modes() {
-			pin(m.name, m.subject(t, s))
+			if !m.resident { // a GPU's bits belong to its device type
+				pin(m.name, m.subject(t, s))
+			}
 		}
 		for _, v := range s.method.Variants {
 			pin(v.Attack.Name, newSubject(t, v))
