@@ -81,10 +81,13 @@ nav:
       - threat-model.md
       - mechanism.md
       - audit.md
+      - results/tests.md
       - Reporting a fault: security.md
   - Results:
       - results/README.md
       - results/paper.md
+      - results/regions.md
+      - results/sites.md
       - performance.md
       - results/cluster.md
   - Internals:

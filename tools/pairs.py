@@ -2,7 +2,7 @@
 
     python tools/pairs.py DATA --out pairs [ROW...]
 
-DATA has a folder for each collection; docs/labels.md#masks-and-boxes names them. Each row leaves a record in docs/results/pairs, of which
+DATA has a folder for each collection; docs/results/regions.md names them. Each row leaves a record in docs/results/pairs, of which
 `go run -C tools ./results` makes the table. The same command resumes. segmenter.py and detector.py explain the figures.
 """
 

@@ -2,7 +2,7 @@
 
     python tools/sites.py DATA --out sites [ROW...]
 
-DATA has a folder for each collection; docs/results/README.md and docs/labels.md#masks-and-boxes name them. Each row leaves a record in
+DATA has a folder for each collection; docs/results/README.md and docs/results/regions.md name them. Each row leaves a record in
 docs/results/sites. The same command resumes after the last whole run. judge.py and segmenter.py explain the figures.
 """
 

@@ -21,8 +21,8 @@ import (
 var outputs = map[string]func(root fs.FS, name string) ([]byte, error){
 	"README.md":                             fill,
 	"docs/evaluation.md":                    fill,
-	"docs/labels.md":                        fill,
-	"docs/sites.md":                         fill,
+	"docs/results/regions.md":               fill,
+	"docs/results/sites.md":                 fill,
 	"docs/results/README.md":                fill,
 	"docs/results/paper.md":                 fill,
 	"docs/results/claims/mnist/steps.svg":   drawCurves,

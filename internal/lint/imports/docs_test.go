@@ -10,11 +10,11 @@ import (
 	"testing"
 )
 
-// TestClaimsNameTestsThatExist: each test that docs/audit.md names
+// TestClaimsNameTestsThatExist: each test that docs/results/tests.md names
 // for a claim is in one of the packages that its line names.
 func TestClaimsNameTestsThatExist(t *testing.T) {
 	root := filepath.Join("..", "..", "..")
-	content, err := os.ReadFile(filepath.Join(root, "docs", "audit.md"))
+	content, err := os.ReadFile(filepath.Join(root, "docs", "results", "tests.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,14 +27,14 @@ func TestClaimsNameTestsThatExist(t *testing.T) {
 				named++
 				for _, pkg := range m[1:3] {
 					if pkg != "" && !strings.Contains(testsOf(t, filepath.Join(root, pkg)), "func "+test+"(") {
-						t.Errorf("docs/audit.md names %s of %s, which is not there", test, pkg)
+						t.Errorf("docs/results/tests.md names %s of %s, which is not there", test, pkg)
 					}
 				}
 			}
 		}
 	}
 	if named < 50 {
-		t.Errorf("%d tests were found in docs/audit.md: the test sees nothing", named)
+		t.Errorf("%d tests were found in docs/results/tests.md: the test sees nothing", named)
 	}
 }
 

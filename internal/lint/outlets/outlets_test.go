@@ -22,7 +22,7 @@ import (
 // shows something or appends a metric.
 //
 // What a string holds, such as a failure's reason, other tests look at (see
-// docs/audit.md); whether a listed value is fit to be shown, the reader of
+// docs/results/tests.md); whether a listed value is fit to be shown, the reader of
 // the list.
 func TestOnlyWhatIsListedGoesOut(t *testing.T) {
 	p := parseProgram(t)
