@@ -16,7 +16,7 @@ import (
 // download replaces a model's name on the hub by its folder in the cache, and returns the name that
 // pins it. Any other source stays as it is. Only the commands that a person types call it, so
 // coordinators and workers never reach for the network.
-func (o output) download(cmd *cobra.Command, source *string, kind hub.Kind) (pinned string, err error) {
+func (o output) download(cmd *cobra.Command, source *string, files hub.FileSet) (pinned string, err error) {
 	if !hub.IsRef(*source) || disk.Exists(*source) {
 		return "", nil
 	}
@@ -44,7 +44,7 @@ func (o output) download(cmd *cobra.Command, source *string, kind hub.Kind) (pin
 	client.Retrying = func(cause error, wait time.Duration) {
 		observer.Note(fmt.Sprintf("%v; trying again in %v", cause, wait.Round(time.Second)))
 	}
-	model, err := client.Fetch(cmd.Context(), ref, kind)
+	model, err := client.Fetch(cmd.Context(), ref, files)
 	if err != nil {
 		return "", err
 	}

@@ -208,7 +208,7 @@ func (t *trained) sampling(j *job, dev device.Device) error {
 	denoiser := &diffusion.Denoiser{Adapted: j.exe, Times: t.preparation.Times, Lanes: dev.Lanes(), NoLabel: classes, Time: t.time, PrototypeChannels: t.prototypes}
 	sampler := &diffusion.Sampler{
 		Tables: t.preparation.Tables, Prediction: t.preparation.Prediction, Codec: t.preparation.Codec,
-		Kind: diffusion.DPM, Steps: solverSteps, Key: draws.SeedKey(3, "gpucheck"), Threads: streams,
+		Solver: diffusion.DPM, Steps: solverSteps, Key: draws.SeedKey(3, "gpucheck"), Threads: streams,
 	}
 	j.step = func(ctx context.Context, images int) error {
 		requests := make([]diffusion.Request, images)

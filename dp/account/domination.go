@@ -38,7 +38,7 @@ func Surplus(demand, supply []Event, slack float64, a Adjacency) (float64, error
 	}
 	return answers.recall([]any{"surplus", demand, supply, slack, a}, func() float64 {
 		fits := max(0, c.supply.mu2-c.demand.unsampled*(1+2*gaussianRounding))
-		if len(c.demand.kinds)+len(c.supply.kinds) == 0 {
+		if len(c.demand.mechanisms)+len(c.supply.mechanisms) == 0 {
 			return fits
 		}
 		tooMuch := c.supply.mu2 + 2*c.supply.sampled()[0].variance() - c.demand.mu2
@@ -103,7 +103,7 @@ func (s *side) sampled() []histogram {
 	if s.histograms == nil {
 		s.histograms = make([]histogram, len(s.directions))
 		for i, d := range s.directions {
-			for j, k := range s.kinds {
+			for j, k := range s.mechanisms {
 				s.histograms[i] = s.histograms[i].compose(s.bound(pair{d, k.q, k.sigma}).power(s.counts[j]))
 			}
 		}
@@ -147,7 +147,7 @@ func newComparison(demand, supply []Event, a Adjacency) (*comparison, error) {
 		return nil, err
 	}
 	c.demand.unsampled = c.demand.mu2
-	for i, k := range c.demand.kinds {
+	for i, k := range c.demand.mechanisms {
 		c.demand.unsampled += float64(c.demand.counts[i]) * math.Pow(a.sensitivity()/k.sigma, 2)
 	}
 	if c.demand.unnoised {

@@ -66,14 +66,14 @@ func Epsilon(events []Event, delta float64, a Adjacency) (Guarantee, error) {
 	return m.Epsilon(events)
 }
 
-// kind is what steps of one kind have in common.
-type kind struct{ q, sigma float64 }
+// sampledGaussian is the mechanism of one step: a Poisson sample at rate q, and noise of multiplier sigma.
+type sampledGaussian struct{ q, sigma float64 }
 
 // composition is events in normal form: a function of what was spent alone, not
 // of its order or how it was split.
 type composition struct {
-	kinds  []kind // subsampled with noise, in order
-	counts []int
+	mechanisms []sampledGaussian // subsampled with noise, in order
+	counts     []int
 	// mu2 is (distance of the means over σ)² summed over everyone's steps: those
 	// at q = 1 are together one Gaussian mechanism.
 	mu2      float64
@@ -83,20 +83,20 @@ type composition struct {
 // merge adds up events of one kind. A step with too weak a noise counts as one
 // without sampling, which dominates it.
 func merge(events []Event, a Adjacency) (composition, error) {
-	steps := map[kind]int{}
+	steps := map[sampledGaussian]int{}
 	for i, e := range events {
 		if err := e.validate(); err != nil {
 			return composition{}, fmt.Errorf("event %d: %w", i+1, err)
 		}
 		if e.Steps > 0 && e.SampleRate > 0 {
-			steps[kind{e.SampleRate, e.NoiseMultiplier}] += e.Steps
+			steps[sampledGaussian{e.SampleRate, e.NoiseMultiplier}] += e.Steps
 		}
 	}
-	var all []kind
+	var all []sampledGaussian
 	for k := range steps {
 		all = append(all, k)
 	}
-	slices.SortFunc(all, func(x, y kind) int { return cmp.Or(cmp.Compare(x.q, y.q), cmp.Compare(x.sigma, y.sigma)) })
+	slices.SortFunc(all, func(x, y sampledGaussian) int { return cmp.Or(cmp.Compare(x.q, y.q), cmp.Compare(x.sigma, y.sigma)) })
 	var c composition
 	for _, k := range all {
 		switch {
@@ -106,7 +106,7 @@ func merge(events []Event, a Adjacency) (composition, error) {
 			mu := a.sensitivity() / k.sigma
 			c.mu2 += mu * mu * float64(steps[k])
 		default:
-			c.kinds, c.counts = append(c.kinds, k), append(c.counts, steps[k])
+			c.mechanisms, c.counts = append(c.mechanisms, k), append(c.counts, steps[k])
 		}
 	}
 	return c, nil
@@ -117,7 +117,7 @@ func merge(events []Event, a Adjacency) (composition, error) {
 func (c composition) distance(a Adjacency) float64 {
 	half := a.sensitivity() / (2 * math.Sqrt2)
 	sum := math.Erf(half * math.Sqrt(c.mu2) / a.sensitivity())
-	for i, k := range c.kinds {
+	for i, k := range c.mechanisms {
 		sum += float64(c.counts[i]) * k.q * math.Erf(half/k.sigma)
 	}
 	return sum * (1 + 1e-12)

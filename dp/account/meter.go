@@ -99,7 +99,7 @@ func (m *Meter) epsilon(c composition) float64 {
 	switch {
 	case c.unnoised:
 		return math.Inf(1)
-	case len(c.kinds) == 0:
+	case len(c.mechanisms) == 0:
 		return gaussianEpsilon(math.Sqrt(c.mu2)*(1+0x1p-50), m.delta)
 	case c.distance(m.adjacency) <= m.delta:
 		return 0
@@ -116,7 +116,7 @@ func (m *Meter) epsilon(c composition) float64 {
 // along returns ε in one direction.
 func (m *Meter) along(d direction, c composition) float64 {
 	var exact, rounded []step
-	for i, k := range c.kinds {
+	for i, k := range c.mechanisms {
 		p := pair{d, k.q, k.sigma}
 		exact = append(exact, step{p, float64(c.counts[i])})
 		rounded = append(rounded, step{p, float64(uint64(1) << bits.Len64(uint64(c.counts[i])-1))})

@@ -23,7 +23,7 @@ func RDPEpsilon(events []Event, delta float64, a Adjacency) (epsilon, order floa
 			sum[i] = math.Inf(1)
 		}
 	}
-	for i, k := range c.kinds {
+	for i, k := range c.mechanisms {
 		for j, d := range (remembered{k, a}).divergences() {
 			sum[j] += float64(c.counts[i]) * d
 		}
@@ -38,7 +38,7 @@ type curve []float64
 // remembered is a kind of step whose divergences are kept: a running training
 // asks for ε after every step, always of the same few kinds.
 type remembered struct {
-	kind
+	sampledGaussian
 	adjacency Adjacency
 }
 

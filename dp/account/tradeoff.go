@@ -29,7 +29,7 @@ func NewTradeOff(events []Event, a Adjacency) (TradeOff, error) {
 		return TradeOff{}, err
 	}
 	var steps []step
-	for i, k := range c.kinds {
+	for i, k := range c.mechanisms {
 		steps = append(steps, step{pair{a.directions()[0], k.q, k.sigma}, float64(c.counts[i])})
 	}
 	if c.mu2 > 0 {

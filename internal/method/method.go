@@ -1,4 +1,5 @@
-// Package method lists the methods that read private images. Each is a package below this one.
+// Package method is the registry of the methods that read private images. Each method is a package below this one,
+// and the run reaches them all through the registry.
 package method
 
 import (

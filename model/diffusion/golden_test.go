@@ -22,7 +22,7 @@ type golden struct {
 		}
 	}
 	Samplers []struct {
-		Kind       Kind
+		Kind       Solver
 		Schedule   Schedule
 		Prediction Prediction
 		Steps      int
@@ -107,7 +107,7 @@ func fakeNetwork(x []float32, timestep int) []float32 {
 
 func TestSamplersAgainstDiffusers(t *testing.T) {
 	g := readGolden(t)
-	kinds := map[Kind]int{}
+	kinds := map[Solver]int{}
 	for _, c := range g.Samplers {
 		kinds[c.Kind]++
 		tables := mustTables(t, c.Schedule)
@@ -131,7 +131,7 @@ func TestSamplersAgainstDiffusers(t *testing.T) {
 			copy(x, c.Path[i]) // each step on its own: a clipped value may not hide the next step's error
 		}
 	}
-	for _, k := range []Kind{DDPM, DDIM, DPM} {
+	for _, k := range []Solver{DDPM, DDIM, DPM} {
 		if kinds[k] < 4 {
 			t.Errorf("the golden file has only %d runs of %s", kinds[k], k)
 		}

@@ -109,7 +109,7 @@ func (g *group) begin(w *loader, l *lane, r Request) (err error) {
 	from := max(r.From, g.s.Steps-1)
 	g.s.Codec.Unshuffle(l.z, w.pixels)
 	AddNoise(x, l.z, x, g.s.Tables.Signal[from], g.s.Tables.Noise[from])
-	l.steps, err = stepsAt(g.s.Tables, g.s.Kind, timesFrom(g.s.Tables, from, g.s.Steps, g.s.EndNoise), g.s.Eta)
+	l.steps, err = stepsAt(g.s.Tables, g.s.Solver, timesFrom(g.s.Tables, from, g.s.Steps, g.s.EndNoise), g.s.Eta)
 	return err
 }
 

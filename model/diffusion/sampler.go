@@ -7,9 +7,10 @@ import (
 	"fmt"
 	"sync"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"golang.org/x/sync/errgroup"
 )
 
 // The names of a denoiser's inputs and output.
@@ -64,7 +65,7 @@ type Sampler struct {
 	Codec      Codec
 	Decoder    Decoder // where the codec has latents
 	Unrounded  bool    // images have 16-bit values, as Quantize makes them; a Decoder decides that itself
-	Kind       Kind
+	Solver     Solver
 	Steps      int
 	Eta        float64
 	// Guidance is w of classifier-free guidance (Ho and Salimans 2021, equation
@@ -166,5 +167,5 @@ func (s *Sampler) check(d *Denoiser, requests []Request) ([]Step, error) {
 			return nil, fmt.Errorf("request %d starts from %d values at timestep %d, but the network takes %d and has %d timesteps", i, len(r.Start), r.From, want, s.Tables.Timesteps())
 		}
 	}
-	return Steps(s.Tables, s.Kind, s.Steps, s.Eta)
+	return Steps(s.Tables, s.Solver, s.Steps, s.Eta)
 }

@@ -96,12 +96,12 @@ func fakeTime() [][]float32 {
 	return rows
 }
 
-func fakeSampler(t *testing.T, k Kind) (*Sampler, *Denoiser, []Request) {
+func fakeSampler(t *testing.T, k Solver) (*Sampler, *Denoiser, []Request) {
 	t.Helper()
 	s := &Sampler{
 		Tables: mustTables(t, Cosine), Prediction: Velocity,
-		Codec: Codec{Image: device.Shape{C: 1, H: 4, W: 4}, Factor: 2},
-		Kind:  k, Steps: 12, Key: draws.SeedKey(5, "samples"), Threads: 3,
+		Codec:  Codec{Image: device.Shape{C: 1, H: 4, W: 4}, Factor: 2},
+		Solver: k, Steps: 12, Key: draws.SeedKey(5, "samples"), Threads: 3,
 	}
 	d := &Denoiser{Adapted: &fakeExecutable{lanes: 4}, Lanes: 4, Time: fakeTime(), NoLabel: 9, PrototypeChannels: 1}
 	requests := make([]Request, 11)
@@ -132,7 +132,7 @@ func sampled(t *testing.T, s *Sampler, d *Denoiser, requests []Request) map[uint
 // reference samples one image by the definition, alone.
 func reference(t *testing.T, s *Sampler, d *Denoiser, r Request) []uint8 {
 	t.Helper()
-	steps, err := Steps(s.Tables, s.Kind, s.Steps, s.Eta)
+	steps, err := Steps(s.Tables, s.Solver, s.Steps, s.Eta)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,7 +169,7 @@ func reference(t *testing.T, s *Sampler, d *Denoiser, r Request) []uint8 {
 }
 
 func TestSamplerAgainstItsDefinition(t *testing.T) {
-	for _, k := range []Kind{DDPM, DDIM, DPM} {
+	for _, k := range []Solver{DDPM, DDIM, DPM} {
 		for _, w := range []float32{0, 1.5} {
 			s, d, requests := fakeSampler(t, k)
 			s.Guidance = w

@@ -16,7 +16,7 @@ func TestSameBitsEverywhere(t *testing.T) {
 	for _, s := range []Schedule{Linear, Cosine} {
 		tables := mustTables(t, s)
 		_ = binary.Write(h, binary.LittleEndian, tables.AlphaBar)
-		for _, k := range []Kind{DDPM, DDIM, DPM} {
+		for _, k := range []Solver{DDPM, DDIM, DPM} {
 			steps, err := Steps(tables, k, 30, 0)
 			if err != nil {
 				t.Fatal(err)
@@ -53,7 +53,7 @@ func TestPredictionsAgree(t *testing.T) {
 func TestStepsOfEverySchedule(t *testing.T) {
 	for _, s := range []Schedule{Linear, Cosine} {
 		tables := mustTables(t, s)
-		for _, k := range []Kind{DDPM, DDIM, DPM} {
+		for _, k := range []Solver{DDPM, DDIM, DPM} {
 			for _, n := range []int{1, 2, 12, 13, 250, 1000} {
 				steps, err := Steps(tables, k, n, 0)
 				if err != nil {
@@ -79,7 +79,7 @@ func TestStepsOfEverySchedule(t *testing.T) {
 
 // followsTheTruth: a network that knows x0 keeps a noiseless sampler on
 // x = a·x0 + s·ε for the ε it started with, whatever the order.
-func followsTheTruth(t *testing.T, tables *Tables, k Kind, steps []Step) {
+func followsTheTruth(t *testing.T, tables *Tables, k Solver, steps []Step) {
 	if k == DDPM {
 		return
 	}

@@ -9,14 +9,14 @@ import (
 	"github.com/dploda/dploda/internal/device/numeric/fmath"
 )
 
-// Kind names a sampler.
-type Kind string
+// Solver names the rule by which a sampler steps from one noise level to the next.
+type Solver string
 
 // The samplers.
 const (
-	DDPM Kind = "ddpm" // ancestral (Ho, Jain, Abbeel 2020, algorithm 2, small variance)
-	DDIM Kind = "ddim" // Song, Meng, Ermon 2021, equation 12
-	DPM  Kind = "dpm"  // DPM-Solver++(2M) (Lu et al. 2022, algorithm 2), last step to x0
+	DDPM Solver = "ddpm" // ancestral (Ho, Jain, Abbeel 2020, algorithm 2, small variance)
+	DDIM Solver = "ddim" // Song, Meng, Ermon 2021, equation 12
+	DPM  Solver = "dpm"  // DPM-Solver++(2M) (Lu et al. 2022, algorithm 2), last step to x0
 )
 
 // Step is one step of a sampler. All the samplers here are linear in the
@@ -42,19 +42,19 @@ func (l level) logSNR() float64 { return fmath.Log(l.a / l.s) }
 // Steps lists a sampler's steps from noise to image. Timesteps are spaced
 // evenly and start at T-1 ("trailing": Lin et al. 2024, table 2). eta is DDIM's
 // share of fresh noise: 0 is deterministic, 1 is DDPM; the other kinds need 0.
-func Steps(t *Tables, k Kind, steps int, eta float64) ([]Step, error) {
+func Steps(t *Tables, solver Solver, steps int, eta float64) ([]Step, error) {
 	if steps < 1 || steps > t.Timesteps() {
 		return nil, fmt.Errorf("a sampler over %d timesteps can take 1 to %d steps, not %d", t.Timesteps(), t.Timesteps(), steps)
 	}
-	if !(eta >= 0 && eta <= 1) || (eta != 0 && k != DDIM) {
-		return nil, fmt.Errorf("eta must lie in [0, 1], and be 0 for any sampler but ddim, but is %v for %s", eta, k)
+	if !(eta >= 0 && eta <= 1) || (eta != 0 && solver != DDIM) {
+		return nil, fmt.Errorf("eta must lie in [0, 1], and be 0 for any sampler but ddim, but is %v for %s", eta, solver)
 	}
 	times := make([]int, steps)
 	for i := range times {
 		ahead := float64(i) * (float64(t.Timesteps()) / float64(steps))
 		times[i] = int(math.RoundToEven(float64(t.Timesteps())-float64(ahead))) - 1
 	}
-	return stepsAt(t, k, times, eta)
+	return stepsAt(t, solver, times, eta)
 }
 
 // A start is denoised down to lastNoise of its own noise, or to visibleNoise if that is less. The
@@ -77,7 +77,7 @@ func timesFrom(t *Tables, from, steps int, end float64) []int {
 }
 
 // stepsAt lists the steps that evaluate the network at falling timesteps.
-func stepsAt(t *Tables, k Kind, times []int, eta float64) ([]Step, error) {
+func stepsAt(t *Tables, solver Solver, times []int, eta float64) ([]Step, error) {
 	steps := len(times)
 	levels := make([]level, steps+1) // the last is the image itself
 	for i, timestep := range times {
@@ -86,7 +86,7 @@ func stepsAt(t *Tables, k Kind, times []int, eta float64) ([]Step, error) {
 	levels[steps] = level{1, 0}
 	out := make([]Step, steps)
 	for i := range out {
-		switch k {
+		switch solver {
 		case DDPM:
 			out[i] = ddim(levels[i], levels[i+1], 1)
 		case DDIM:
@@ -94,7 +94,7 @@ func stepsAt(t *Tables, k Kind, times []int, eta float64) ([]Step, error) {
 		case DPM:
 			out[i] = dpm(levels, i)
 		default:
-			return nil, fmt.Errorf("unknown sampler %q: use %s, %s or %s", k, DDPM, DDIM, DPM)
+			return nil, fmt.Errorf("unknown sampler %q: use %s, %s or %s", solver, DDPM, DDIM, DPM)
 		}
 		out[i].Timestep = times[i]
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/data/images"
-	"github.com/dploda/dploda/internal/inputs/public"
+	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/nn/classifier"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/nn/encoder"
@@ -75,7 +75,7 @@ func Steer(ctx context.Context, o SteerOptions) (*SteerReport, error) {
 			return nil, fmt.Errorf("--features: %w", err)
 		}
 	}
-	data, err := public.Open(o.Data, o.State, g.Base.Codec().Image)
+	data, err := inputs.OpenPublic(o.Data, o.State, g.Base.Codec().Image)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-// Package demo holds the config of `dploda demo`.
+// Package demo holds the config of `dploda demo`. It is not in package main because the tests of runs use it too.
 package demo
 
 import (

@@ -1,5 +1,5 @@
-// Package readers is where package dataset finds the readers of formats whose libraries are
-// large: package dataset/formats puts them here.
+// Package readers declares the readers of Excel and Parquet, which are nil until a program imports dataset/formats.
+// It stands apart so that package dataset does not link their large libraries.
 package readers
 
 import (

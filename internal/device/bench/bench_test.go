@@ -249,7 +249,7 @@ func TestRowsOfBytesAreBoundByTheFastestPass(t *testing.T) {
 // TestStepArithmetic: figures of the median step, rates by processor time.
 func TestStepArithmetic(t *testing.T) {
 	r := &stepRun{
-		threads: 2, step: &Step{Images: 32}, recorder: &recorder{Device: cpu.New()}, peak: yardstick{threads: 2, lanes: 16, clock: 3.3e9, flops: 200e9},
+		threads: 2, step: &device.Workload{Images: 32}, recorder: &recorder{Device: cpu.New()}, peak: yardstick{threads: 2, lanes: 16, clock: 3.3e9, flops: 200e9},
 		wall:    []time.Duration{9 * time.Second, 2 * time.Second, time.Second},
 		cpu:     []time.Duration{8 * time.Second, 3200 * time.Millisecond, time.Second},
 		mallocs: []uint64{900, 5, 4}, bytes: []uint64{9000, 500, 400}, direct: 480e9, executed: 160e9,

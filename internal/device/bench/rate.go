@@ -3,6 +3,8 @@ package bench
 import (
 	"context"
 	"time"
+
+	"github.com/dploda/dploda/internal/device"
 )
 
 // Rate takes a step again and again for a time, after a first one that touches all
@@ -10,7 +12,7 @@ import (
 // the wall, of the median step, and busy, the processor time over the wall time
 // of so many threads: well below 1, other programs took part of the processors. It
 // is 1 where the system does not tell.
-func Rate(ctx context.Context, s *Step, threads int, atLeast time.Duration) (perSecond, busy float64, err error) {
+func Rate(ctx context.Context, s *device.Workload, threads int, atLeast time.Duration) (perSecond, busy float64, err error) {
 	var steps []time.Duration
 	start, cpu := time.Now(), ProcessTime()
 	for first := true; len(steps) == 0 || time.Since(start) < atLeast; first = false {

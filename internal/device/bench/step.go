@@ -18,11 +18,8 @@ type Work struct {
 	Net    string
 	Config any // the network as config.json has it; nil for the classifier
 	// New prepares the step on a device. Its streams come from dev alone.
-	New func(dev device.Device, threads int) (*Step, error)
+	New func(dev device.Device, threads int) (*device.Workload, error)
 }
-
-// A Step is a prepared Work.
-type Step = device.Workload
 
 // Name is what a filter matches.
 func (w Work) Name() string { return w.Kind + "/" + w.Net }
@@ -144,7 +141,7 @@ var ErrNoRow = errors.New("--filter matches no row")
 type stepRun struct {
 	threads          int
 	beside           bool // StepOptions.Beside
-	step             *Step
+	step             *device.Workload
 	recorder         *recorder
 	peak             yardstick
 	attempts         int

@@ -102,24 +102,26 @@ func (l Level) Maps() int {
 
 // A Block is a level's statistics of one kind.
 type Block struct {
-	Kind     Kind
-	From, To int
-	Side     int // of a Gram matrix, else 0
-	Level    int
+	Statistic Statistic
+	From, To  int
+	Side      int // of a Gram matrix, else 0
+	Level     int
 }
 
-// Kind is that of a Block.
-type Kind int
+// Statistic is what the values of a Block measure.
+type Statistic int
 
-// The kinds.
+// The statistics.
 const (
-	Plain Kind = iota // values without a structure, such as maps
-	Gram              // a packed matrix
-	Peaks             // the least and the greatest value of each of some channels
+	Plain Statistic = iota // values without a structure, such as maps
+	Gram                   // a packed matrix
+	Peaks                  // the least and the greatest value of each of some channels
 )
 
 // Weight is how much more than others each of the block's statistics should count.
-func (b Block) Weight() float32 { return [...]float32{Plain: 1, Gram: 1, Peaks: PeakWeight}[b.Kind] }
+func (b Block) Weight() float32 {
+	return [...]float32{Plain: 1, Gram: 1, Peaks: PeakWeight}[b.Statistic]
+}
 
 // New halves the image until the thumbnail is next. The statistics of the thumbnail's levels do not depend
 // on finer ones, so a thumbnail can be steered before it is enlarged.
@@ -150,8 +152,8 @@ func New(colours int, image, thumbnail [2]int, depth Depth, weights, biases []fl
 	return p
 }
 
-func (p *Pyramid) addBlock(kind Kind, size, side int) {
-	p.Blocks = append(p.Blocks, Block{From: p.Dim, To: p.Dim + size, Side: side, Kind: kind, Level: len(p.Levels)})
+func (p *Pyramid) addBlock(statistic Statistic, size, side int) {
+	p.Blocks = append(p.Blocks, Block{From: p.Dim, To: p.Dim + size, Side: side, Statistic: statistic, Level: len(p.Levels)})
 	p.Dim += size
 }
 

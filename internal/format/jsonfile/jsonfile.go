@@ -1,4 +1,5 @@
-// Package jsonfile encodes and decodes the JSON files that dploda writes.
+// Package jsonfile encodes and decodes the JSON files that dploda writes. Packages on several floors share it,
+// so that all files have one layout and one message for damage.
 package jsonfile
 
 import (

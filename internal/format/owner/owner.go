@@ -1,5 +1,5 @@
 // Package owner keeps what only the owner of private images may read, such as file names and exact
-// counts, out of logs and saved output.
+// counts, out of logs and saved output. Readers make its errors and commands deliver them, so it lies below both.
 package owner
 
 import (

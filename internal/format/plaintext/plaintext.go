@@ -1,4 +1,5 @@
-// Package plaintext decodes the text files that users bring: configs, tables and annotations.
+// Package plaintext decodes the text files that users bring: configs, tables, lists and annotations. Their readers
+// lie on three floors, and share this package so that all accept the same encodings.
 package plaintext
 
 import (

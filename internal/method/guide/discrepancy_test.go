@@ -8,7 +8,6 @@ import (
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/phase/phasetest"
 	"github.com/dploda/dploda/internal/phase/sampler"
-	"github.com/dploda/dploda/internal/run/runner/trial"
 )
 
 // Guidance stands for contrast here, of which one value is that of the private images.
@@ -16,7 +15,7 @@ func TestATrialFindsTheGuidanceThatMatchesTheRelease(t *testing.T) {
 	for _, encoder := range []*vit.Model{nil, vit.Random(1)} {
 		l := Link{decoded(t, phasetest.Fit(t, withEncoder(encoder), guideAt(100, 30), threeTextures(t), nil))}
 		for _, want := range []float64{0, 0.5, 1.5} {
-			got, err := trial.Choose(trial.Setting{Guidance: 1.5}, l.SeesLayouts(), func(s trial.Setting) ([]float64, error) {
+			got, err := sampler.ChooseByTrial(sampler.TrialSetting{Guidance: 1.5}, l.SeesLayouts(), func(s sampler.TrialSetting) ([]float64, error) {
 				random := phasetest.Random(2)
 				images := phasetest.Images(t, square, 3, 192, func(class int) []float32 {
 					return linalg.Scaled(float32((0.25+s.Guidance)/(0.25+want)), textured(class, random))

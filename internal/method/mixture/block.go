@@ -11,10 +11,10 @@ import (
 )
 
 // kinds are the blocks that a code may have, in its order. Images start from the thumbnail, and the others are their targets.
-var kinds = []kind{thumbnails, tokenMaps}
+var kinds = []blockType{thumbnails, tokenMaps}
 
-// A kind of block is all that the mixture knows of one way to describe an image.
-type kind struct {
+// A blockType is all that the mixture knows of one way to describe an image.
+type blockType struct {
 	name string
 	// choose returns the settings that a signal pays for, or nil if the run has no such block. The file stores them as JSON.
 	choose func(r *phase.Run, s spec, signal float64) any

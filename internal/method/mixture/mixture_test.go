@@ -151,8 +151,8 @@ func TestEffectsAddUpToACombinationThatNoImageHas(t *testing.T) {
 
 // A toy block holds which way an image leans.
 func TestANewKindOfBlockIsFittedStoredResumedAndDrawn(t *testing.T) {
-	defer func(before []kind) { kinds = before }(kinds)
-	kinds = append(slices.Clip(kinds), kind{name: "toy", choose: func(*phase.Run, spec, float64) any { return 1 }, open: func(spec, json.RawMessage) *block {
+	defer func(before []blockType) { kinds = before }(kinds)
+	kinds = append(slices.Clip(kinds), blockType{name: "toy", choose: func(*phase.Run, spec, float64) any { return 1 }, open: func(spec, json.RawMessage) *block {
 		return &block{subject: "toys", terms: 1, weight: 0.1, decode: slices.Clone[[]float32], read: func(_ *phase.Run, w *phase.Worker) reader {
 			return reader{terms: func(i int, _ []float32) []float32 { return []float32{leaning(phase.Levels(w.Data.Image(i)))} }}
 		}}

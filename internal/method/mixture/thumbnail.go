@@ -13,7 +13,7 @@ import (
 const thumbnailName = "thumbnail"
 
 // A thumbnail's terms are its light, contrast and pose, and the lowest frequencies of what these leave. Its settings are their number.
-var thumbnails = kind{name: thumbnailName, open: openThumbnail, choose: func(r *phase.Run, s spec, signal float64) any {
+var thumbnails = blockType{name: thumbnailName, open: openThumbnail, choose: func(r *phase.Run, s spec, signal float64) any {
 	// The number of terms is termsPerSignal·signal / max(classes, fewClasses), within minTerms and maxTerms. A term that
 	// noise drowns would still take its part of the clipped norm. Source: trials on the sets of tools/suite.py.
 	const termsPerSignal, fewClasses, minTerms, maxTerms = 4, 8, 48, 1024

@@ -14,7 +14,7 @@ import (
 )
 
 // A token map's terms are the lowest frequencies of its first channels. Its settings are a tokenmap.Shape.
-var tokenMaps = kind{name: tokenmap.Name, open: openTokens, choose: func(r *phase.Run, s spec, _ float64) any {
+var tokenMaps = blockType{name: tokenmap.Name, open: openTokens, choose: func(r *phase.Run, s spec, _ float64) any {
 	// The fewest components with token maps. Fewer would give all images much the same, blurred map. Source: a choice, not measured.
 	const minComponents = 4
 	if r.Encoder == nil || s.Components < minComponents && r.Spec.Mixture.Components == 0 {

@@ -1,5 +1,5 @@
-// Package freeport finds ports for processes that are started on this machine a
-// moment later, for tests and chaos.
+// Package freeport finds ports for processes that are started on this machine a moment later. It is not in
+// internal/testkit because `dploda chaos` and the trial clusters use it too.
 package freeport
 
 import (

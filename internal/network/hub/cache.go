@@ -102,20 +102,20 @@ func (s snapshot) shards(names ...string) (files []string, err error) {
 	return files, nil
 }
 
-func (s snapshot) hasRequired(k Kind) bool {
-	shards, err := s.shards(k.wanted(s.has)...)
-	return k.missing(s.has) == "" && err == nil && all(shards, s.has)
+func (s snapshot) hasRequired(set FileSet) bool {
+	shards, err := s.shards(set.wanted(s.has)...)
+	return set.missing(s.has) == "" && err == nil && all(shards, s.has)
 }
 
 // complete reports that the hub has nothing to add.
-func (s snapshot) complete(k Kind) bool {
-	return s.hasRequired(k) && all(k.wanted(s.has), s.knows)
+func (s snapshot) complete(set FileSet) bool {
+	return s.hasRequired(set) && all(set.wanted(s.has), s.knows)
 }
 
 // usable is complete for a snapshot that another client has made, which marks no absent files.
-func (s snapshot) usable(k Kind) bool {
+func (s snapshot) usable(set FileSet) bool {
 	undamaged := func(name string) bool { return s.has(name) || !disk.Exists(s.file(name)) }
-	return s.hasRequired(k) && all(k.wanted(s.has), undamaged) && (slices.ContainsFunc(k.decisive, s.has) || all(k.decisive, s.knows))
+	return s.hasRequired(set) && all(set.wanted(s.has), undamaged) && (slices.ContainsFunc(set.decisive, s.has) || all(set.decisive, s.knows))
 }
 
 func all(names []string, holds func(string) bool) bool {

@@ -42,20 +42,20 @@ type Model struct {
 
 // Fetch returns a model from the cache, and downloads first what that lacks. It asks the hub
 // nothing about a model that it has whole, so a branch stays at the commit that the cache names.
-func (c *Client) Fetch(ctx context.Context, ref Ref, kind Kind) (Model, error) {
+func (c *Client) Fetch(ctx context.Context, ref Ref, set FileSet) (Model, error) {
 	cache := c.cacheOf(ref.Repo)
 	s := cache.snapshot(cache.commit(ref.Revision))
-	if !s.complete(kind) {
+	if !s.complete(set) {
 		client := *c
 		client.transport = newTransport()
 		defer client.transport.CloseIdleConnections()
-		if s.usable(kind) {
+		if s.usable(set) {
 			client.Retries = 0 // the cache will do
 		}
-		fetched, err := client.download(ctx, ref, s, kind)
+		fetched, err := client.download(ctx, ref, s, set)
 		if errors.Is(err, errToken) { // a public model needs none
 			client.Anonymous = true
-			if public, failure := client.download(ctx, ref, s, kind); failure == nil || errors.As(failure, new(unreachable)) {
+			if public, failure := client.download(ctx, ref, s, set); failure == nil || errors.As(failure, new(unreachable)) {
 				fetched, err = public, failure
 			}
 		}
@@ -66,11 +66,11 @@ func (c *Client) Fetch(ctx context.Context, ref Ref, kind Kind) (Model, error) {
 			return Model{}, ctx.Err()
 		case !away:
 			return Model{}, disk.ExplainFull(fmt.Errorf("%s: %w", ref, err))
-		case !s.usable(kind):
+		case !s.usable(set):
 			return Model{}, fmt.Errorf("%s is not whole in the cache, and %w: elsewhere, run 'hf download %s --revision %s --local-dir FOLDER', bring that folder here and name it instead", ref, err, ref.Repo, ref.Revision)
 		}
 	}
-	weights := kind.required[0][slices.IndexFunc(kind.required[0], s.has)]
+	weights := set.required[0][slices.IndexFunc(set.required[0], s.has)]
 	sum, err := s.weightsHash(weights)
 	if err == nil && !strings.HasPrefix(sum, ref.SHA256) {
 		err = fmt.Errorf("%s: at commit %s, %s has the SHA-256 %s, not the one that is pinned", ref, s.commit, weights, sum)
@@ -79,7 +79,7 @@ func (c *Client) Fetch(ctx context.Context, ref Ref, kind Kind) (Model, error) {
 }
 
 // download completes the snapshot that the cache has begun, or else that of the revision's commit today.
-func (c *Client) download(ctx context.Context, ref Ref, s snapshot, kind Kind) (snapshot, error) {
+func (c *Client) download(ctx context.Context, ref Ref, s snapshot, set FileSet) (snapshot, error) {
 	if c.Offline {
 		return s, unreachable{error: errors.New(offlineSwitch() + " is set")}
 	}
@@ -93,11 +93,11 @@ func (c *Client) download(ctx context.Context, ref Ref, s snapshot, kind Kind) (
 		return s, fmt.Errorf("the hub answers with commit %s, not %s", commit, s.commit)
 	}
 	listed := func(name string) bool { return slices.Contains(names, name) }
-	if name := kind.missing(listed); name != "" {
+	if name := set.missing(listed); name != "" {
 		return s, fmt.Errorf("it has no %s: it is another type of model, or has pickled weights only, which are never read", name)
 	}
 	var present []string
-	for _, name := range kind.wanted(listed) {
+	for _, name := range set.wanted(listed) {
 		if listed(name) {
 			present = append(present, name)
 		} else if err := write(s.path(".no_exist", commit, name), ""); err != nil {

@@ -127,17 +127,17 @@ type Refuse struct {
 // End tells the workers that the run is over.
 type End struct{}
 
-func (*Hello) kind() kind     { return kindHello }
-func (*Job) kind() kind       { return kindJob }
-func (*Ready) kind() kind     { return kindReady }
-func (*Abort) kind() kind     { return kindAbort }
-func (*Part) kind() kind      { return kindPart }
-func (*Ack) kind() kind       { return kindAck }
-func (*Heartbeat) kind() kind { return kindHeartbeat }
-func (*Failed) kind() kind    { return kindFailed }
-func (*Leave) kind() kind     { return kindLeave }
-func (*Refuse) kind() kind    { return kindRefuse }
-func (*End) kind() kind       { return kindEnd }
+func (*Hello) messageType() messageType     { return typeHello }
+func (*Job) messageType() messageType       { return typeJob }
+func (*Ready) messageType() messageType     { return typeReady }
+func (*Abort) messageType() messageType     { return typeAbort }
+func (*Part) messageType() messageType      { return typePart }
+func (*Ack) messageType() messageType       { return typeAck }
+func (*Heartbeat) messageType() messageType { return typeHeartbeat }
+func (*Failed) messageType() messageType    { return typeFailed }
+func (*Leave) messageType() messageType     { return typeLeave }
+func (*Refuse) messageType() messageType    { return typeRefuse }
+func (*End) messageType() messageType       { return typeEnd }
 
 func (m *Hello) code(c *codec) {
 	c.name("device type", &m.Kind)
@@ -163,11 +163,11 @@ func (m *Ready) code(c *codec) {
 	}
 }
 
-func (m *Assign) kind() kind {
+func (m *Assign) messageType() messageType {
 	if m.Segments != 0 {
-		return kindAssignSegments
+		return typeAssignSegments
 	}
-	return kindAssign
+	return typeAssign
 }
 
 func (m *Assign) code(c *codec) {

@@ -17,8 +17,8 @@ type Proof struct {
 	Reason  string   // why the images could not be read; empty if they were
 }
 
-func (*Challenge) kind() kind { return kindChallenge }
-func (*Proof) kind() kind     { return kindProof }
+func (*Challenge) messageType() messageType { return typeChallenge }
+func (*Proof) messageType() messageType     { return typeProof }
 
 func (m *Challenge) code(c *codec) {
 	c.fixed("nonce", m.Nonce[:])

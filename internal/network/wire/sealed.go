@@ -45,10 +45,10 @@ type Prekey struct {
 	Signature [64]byte // of the worker's identity
 }
 
-func (*Signed) kind() kind  { return kindSigned }
-func (*Sealed) kind() kind  { return kindSealed }
-func (*Welcome) kind() kind { return kindWelcome }
-func (*Prekey) kind() kind  { return kindPrekey }
+func (*Signed) messageType() messageType  { return typeSigned }
+func (*Sealed) messageType() messageType  { return typeSealed }
+func (*Welcome) messageType() messageType { return typeWelcome }
+func (*Prekey) messageType() messageType  { return typePrekey }
 
 func (c *codec) chain(v *[][]byte) {
 	n := uint8(min(len(*v), math.MaxUint8))

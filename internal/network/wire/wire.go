@@ -3,7 +3,7 @@
 //
 // A control message is
 //
-//	magic "dplw" | version uint16 | kind uint8 | zero uint8 | fields | CRC-32C
+//	magic "dplw" | version uint16 | type uint8 | zero uint8 | fields | CRC-32C
 //
 // with integers little-endian, byte strings preceded by their length as uint32.
 // Numbers of a ring travel in chunks with a fixed header (chunk.go). Decoding
@@ -54,64 +54,64 @@ const (
 	checksize = 4
 )
 
-type kind uint8
+type messageType uint8
 
 // The numbers are the format; they never change meaning within a version.
 const (
-	kindHello kind = 1 + iota
-	kindJob
-	kindReady
-	kindAssign
-	kindAbort
-	kindPart
-	kindAck
-	kindHeartbeat
-	kindFailed
-	kindLeave
-	kindRefuse
-	kindEnd
-	kindSigned
-	kindSealed
-	kindWelcome
-	kindPrekey
-	kindWork
-	kindWorkAbort
-	kindResult
-	kindAssignSegments // only for workers whose Program knows it
-	kindChallenge
-	kindProof
+	typeHello messageType = 1 + iota
+	typeJob
+	typeReady
+	typeAssign
+	typeAbort
+	typePart
+	typeAck
+	typeHeartbeat
+	typeFailed
+	typeLeave
+	typeRefuse
+	typeEnd
+	typeSigned
+	typeSealed
+	typeWelcome
+	typePrekey
+	typeWork
+	typeWorkAbort
+	typeResult
+	typeAssignSegments // only for workers whose Program knows it
+	typeChallenge
+	typeProof
 )
 
 // Message is one of the control messages of this package.
 type Message interface {
-	kind() kind
+	messageType() messageType
 	code(*codec)
 }
 
 // blanks makes an empty message of each kind.
-var blanks = map[kind]func() Message{
-	kindHello:          func() Message { return new(Hello) },
-	kindJob:            func() Message { return new(Job) },
-	kindReady:          func() Message { return new(Ready) },
-	kindAssign:         func() Message { return new(Assign) },
-	kindAbort:          func() Message { return new(Abort) },
-	kindPart:           func() Message { return new(Part) },
-	kindAck:            func() Message { return new(Ack) },
-	kindHeartbeat:      func() Message { return new(Heartbeat) },
-	kindFailed:         func() Message { return new(Failed) },
-	kindLeave:          func() Message { return new(Leave) },
-	kindRefuse:         func() Message { return new(Refuse) },
-	kindEnd:            func() Message { return new(End) },
-	kindSigned:         func() Message { return new(Signed) },
-	kindSealed:         func() Message { return new(Sealed) },
-	kindWelcome:        func() Message { return new(Welcome) },
-	kindPrekey:         func() Message { return new(Prekey) },
-	kindWork:           func() Message { return new(Work) },
-	kindWorkAbort:      func() Message { return new(WorkAbort) },
-	kindResult:         func() Message { return new(Result) },
-	kindAssignSegments: func() Message { return &Assign{Segments: 1} }, // not 0, so that code reads it
-	kindChallenge:      func() Message { return new(Challenge) },
-	kindProof:          func() Message { return new(Proof) },
+var blanks = map[messageType]func() Message{
+	typeHello:          func() Message { return new(Hello) },
+	typeJob:            func() Message { return new(Job) },
+	typeReady:          func() Message { return new(Ready) },
+	typeAssign:         func() Message { return new(Assign) },
+	typeAbort:          func() Message { return new(Abort) },
+	typePart:           func() Message { return new(Part) },
+	typeAck:            func() Message { return new(Ack) },
+	typeHeartbeat:      func() Message { return new(Heartbeat) },
+	typeFailed:         func() Message { return new(Failed) },
+	typeLeave:          func() Message { return new(Leave) },
+	typeRefuse:         func() Message { return new(Refuse) },
+	typeEnd:            func() Message { return new(End) },
+	typeSigned:         func() Message { return new(Signed) },
+	typeSealed:         func() Message { return new(Sealed) },
+	typeWelcome:        func() Message { return new(Welcome) },
+	typePrekey:         func() Message { return new(Prekey) },
+	typeWork:           func() Message { return new(Work) },
+	typeWorkAbort:      func() Message { return new(WorkAbort) },
+	typeResult:         func() Message { return new(Result) },
+	typeAssignSegments: func() Message { return &Assign{Segments: 1} }, // not 0, so that code reads it
+	typeChallenge:      func() Message { return new(Challenge) },
+	typeProof:          func() Message { return new(Proof) },
 }
 
 // Encode returns m's one encoding, or an error that names the field which is
@@ -125,7 +125,7 @@ type Encoder struct{ buffer []byte }
 func (e *Encoder) Encode(m Message) ([]byte, error) {
 	b := binary.LittleEndian.AppendUint32(slices.Grow(e.buffer[:0], 256), magic)
 	b = binary.LittleEndian.AppendUint16(b, Oldest)
-	c := &codec{b: append(b, uint8(m.kind()), 0)}
+	c := &codec{b: append(b, uint8(m.messageType()), 0)}
 	m.code(c)
 	b = binary.LittleEndian.AppendUint32(c.b, crc32.Checksum(c.b, castagnoli))
 	if len(b) > MaxMessage {
@@ -153,7 +153,7 @@ func Decode(b []byte) (Message, error) {
 	if crc32.Checksum(body, castagnoli) != binary.LittleEndian.Uint32(b[len(body):]) {
 		return nil, errors.New("a message was damaged on its way: its checksum is wrong")
 	}
-	blank := blanks[kind(b[6])]
+	blank := blanks[messageType(b[6])]
 	if blank == nil || b[7] != 0 {
 		return nil, fmt.Errorf("a message of unknown kind %d", b[6])
 	}

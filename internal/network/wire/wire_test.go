@@ -67,7 +67,7 @@ func reseal(b []byte) []byte {
 }
 
 func TestEveryKindRoundTrips(t *testing.T) {
-	seen := map[kind]bool{}
+	seen := map[messageType]bool{}
 	for _, m := range examples() {
 		got, err := Decode(mustEncode(t, m))
 		if err != nil {
@@ -76,9 +76,9 @@ func TestEveryKindRoundTrips(t *testing.T) {
 		if diff := cmp.Diff(m, got, cmpopts.EquateEmpty()); diff != "" {
 			t.Errorf("%T: %s", m, diff)
 		}
-		seen[m.kind()] = true
+		seen[m.messageType()] = true
 	}
-	for k := kind(0); k < 255; k++ {
+	for k := messageType(0); k < 255; k++ {
 		if (blanks[k] != nil) != seen[k] {
 			t.Errorf("kind %d is decoded but has no example, or the reverse", k)
 		}

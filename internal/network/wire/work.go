@@ -44,9 +44,9 @@ type Result struct {
 	Reason string // why it failed, or Continued
 }
 
-func (*Work) kind() kind      { return kindWork }
-func (*WorkAbort) kind() kind { return kindWorkAbort }
-func (*Result) kind() kind    { return kindResult }
+func (*Work) messageType() messageType      { return typeWork }
+func (*WorkAbort) messageType() messageType { return typeWorkAbort }
+func (*Result) messageType() messageType    { return typeResult }
 
 func (m *Work) code(c *codec) {
 	c.uint64("term", &m.Term)

@@ -30,7 +30,7 @@ type Compiled struct {
 func (g *Generator) Compile() (_ *Compiled, err error) {
 	c := &Compiled{Generator: g, renderers: map[string]Renderer{}, Sampler: &diffusion.Sampler{
 		Prediction: g.Base.Traits.Prediction, Codec: g.Base.Thumbnails().Codec(),
-		Kind: samplerKind(g.Settings.Sampler), Steps: g.Settings.Steps, Eta: g.Settings.Eta,
+		Solver: solverOf(g.Settings.Sampler), Steps: g.Settings.Steps, Eta: g.Settings.Eta,
 		Guidance: float32(g.Settings.Guidance), Autoguidance: g.Settings.Autoguidance, EndNoise: g.endNoise(),
 		Key: g.Key, Threads: g.Device.Streams(g.Threads), Loaders: g.Loaders(), Unrounded: g.Settings.Unrounded && g.networkIsLast(),
 	}}

@@ -148,12 +148,12 @@ func (g *Generator) Network() (device.Executable, error) {
 	})
 }
 
-// samplerKind is a config's sampler as package diffusion names it.
-func samplerKind(name string) diffusion.Kind {
+// solverOf is a config's sampler as package diffusion names it.
+func solverOf(name string) diffusion.Solver {
 	if name == "dpm++" {
 		return diffusion.DPM
 	}
-	return diffusion.Kind(name)
+	return diffusion.Solver(name)
 }
 
 // Key gives each run its own images, and with a seed others of the same

@@ -15,7 +15,6 @@ import (
 	"github.com/dploda/dploda/internal/format/tfevents"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
-	"github.com/dploda/dploda/internal/inputs/public"
 	"github.com/dploda/dploda/internal/run/pretraining/denoise"
 	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/model/diffusion"
@@ -36,7 +35,7 @@ func Denoising(ctx context.Context, source string, o DenoisingOptions) (denoise.
 	if err != nil {
 		return nil, err
 	}
-	data, err := public.Open(o.Data, o.State, base.Codec().Image)
+	data, err := inputs.OpenPublic(o.Data, o.State, base.Codec().Image)
 	if err != nil {
 		return nil, err
 	}

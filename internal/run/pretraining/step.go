@@ -5,12 +5,11 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/bench"
 	"github.com/dploda/dploda/internal/inputs/config"
 )
 
 // Step is a step of a pre-training on data, to be measured.
-func Step(spec *config.PretrainSpec, data dataset.Dataset, dev device.Device, threads int) (*bench.Step, error) {
+func Step(spec *config.PretrainSpec, data dataset.Dataset, dev device.Device, threads int) (*device.Workload, error) {
 	p, err := newPretrainer(spec, data)
 	if err != nil {
 		return nil, err
@@ -19,7 +18,7 @@ func Step(spec *config.PretrainSpec, data dataset.Dataset, dev device.Device, th
 		return nil, err
 	}
 	i := -1
-	return &bench.Step{
+	return &device.Workload{
 		Images: spec.Train.Batch,
 		Run: func(ctx context.Context) error {
 			i++

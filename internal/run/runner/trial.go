@@ -7,7 +7,6 @@ import (
 	"gonum.org/v1/gonum/stat"
 
 	"github.com/dploda/dploda/internal/phase/sampler"
-	"github.com/dploda/dploda/internal/run/runner/trial"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
@@ -19,8 +18,8 @@ func tune(ctx context.Context, p *prepared, d *dispatcher, m *model) (*model, er
 	if !ok || !m.recipe.Sample.Tune {
 		return m, nil
 	}
-	start := trial.Setting{Guidance: m.recipe.Sample.Guidance, Noise: m.recipe.Mixture.Noise}
-	chosen, err := trial.Choose(start, judge.SeesLayouts(), func(s trial.Setting) ([]float64, error) {
+	start := sampler.TrialSetting{Guidance: m.recipe.Sample.Guidance, Noise: m.recipe.Mixture.Noise}
+	chosen, err := sampler.ChooseByTrial(start, judge.SeesLayouts(), func(s sampler.TrialSetting) ([]float64, error) {
 		candidate, err := newModel(p, m.Adapter, withSetting(m.recipe, s), m.files)
 		if err != nil {
 			return nil, err
@@ -50,7 +49,7 @@ func tune(ctx context.Context, p *prepared, d *dispatcher, m *model) (*model, er
 	return loadModel(p)
 }
 
-func withSetting(recipe results.Recipe, s trial.Setting) results.Recipe {
+func withSetting(recipe results.Recipe, s sampler.TrialSetting) results.Recipe {
 	recipe.Mixture = new(*recipe.Mixture)
 	recipe.Sample.Tune, recipe.Sample.Guidance, recipe.Mixture.Noise = false, s.Guidance, s.Noise
 	return recipe

@@ -1,4 +1,4 @@
-// Package buildinfo knows the program's version.
+// Package buildinfo knows the program's version. It stands apart because builds name its variable in -ldflags.
 package buildinfo
 
 import (

@@ -1,4 +1,4 @@
-// Package clock waits for time to pass.
+// Package clock waits for time to pass. It imports nothing, so that every retry loop and heartbeat can share it.
 package clock
 
 import (

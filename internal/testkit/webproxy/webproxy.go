@@ -1,4 +1,4 @@
-// Package webproxy is a hospital's proxy for tests: it tunnels by HTTP CONNECT, for one login.
+// Package webproxy is a hospital's proxy for the tests of several packages: it tunnels by HTTP CONNECT, for one login.
 package webproxy
 
 import (

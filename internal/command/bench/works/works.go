@@ -144,18 +144,20 @@ func All() []bench.Work {
 		}
 		for _, w := range []struct {
 			kind string
-			make func(benchNet, device.Device, int) (*bench.Step, error)
+			make func(benchNet, device.Device, int) (*device.Workload, error)
 		}{{"finetune", finetuneWork}, {"pretrain", pretrainWork}, {"sample", sampleWork}} {
 			works = append(works, bench.Work{
 				Kind: w.kind, Net: n.name, Config: parsed,
-				New: func(dev device.Device, threads int) (*bench.Step, error) { return w.make(n, dev, threads) },
+				New: func(dev device.Device, threads int) (*device.Workload, error) { return w.make(n, dev, threads) },
 			})
 		}
 	}
 	for _, image := range []device.Shape{{C: 1, H: 28, W: 28}, {C: 3, H: 32, W: 32}} {
 		works = append(works, bench.Work{
 			Kind: "classifier", Net: fmt.Sprintf("dpdm@%d", image.H),
-			New: func(dev device.Device, threads int) (*bench.Step, error) { return classifierWork(image, dev, threads) },
+			New: func(dev device.Device, threads int) (*device.Workload, error) {
+				return classifierWork(image, dev, threads)
+			},
 		})
 	}
 	return works
@@ -169,7 +171,7 @@ var MemoryNets = []string{"unet32@28", "demo"}
 func Memory(net string, images int) (bench.Work, error) {
 	for _, n := range benchNets() {
 		if n.name == net && images >= 1 && images <= forecast.WorkDataImages {
-			return bench.Work{Kind: "finetune", Net: net, New: func(dev device.Device, threads int) (*bench.Step, error) {
+			return bench.Work{Kind: "finetune", Net: net, New: func(dev device.Device, threads int) (*device.Workload, error) {
 				return newFinetuneStep(n, dev, threads, images, 1)
 			}}, nil
 		}
@@ -207,11 +209,11 @@ func benchRun(n benchNet, copies int) (*runplan.Plan, error) {
 
 // finetuneWork is a worker's part of a step: it takes the parameters and sums
 // its examples' clipped gradients.
-func finetuneWork(n benchNet, dev device.Device, threads int) (*bench.Step, error) {
+func finetuneWork(n benchNet, dev device.Device, threads int) (*device.Workload, error) {
 	return newFinetuneStep(n, dev, threads, filled(finetuneImages, dev), n.copies)
 }
 
-func newFinetuneStep(n benchNet, dev device.Device, threads, images, copies int) (*bench.Step, error) {
+func newFinetuneStep(n benchNet, dev device.Device, threads, images, copies int) (*device.Workload, error) {
 	r, err := benchRun(n, copies)
 	if err != nil {
 		return nil, err
@@ -220,14 +222,14 @@ func newFinetuneStep(n benchNet, dev device.Device, threads, images, copies int)
 }
 
 // pretrainWork is one step of a pre-training.
-func pretrainWork(n benchNet, dev device.Device, threads int) (*bench.Step, error) {
+func pretrainWork(n benchNet, dev device.Device, threads int) (*device.Workload, error) {
 	spec := n.spec()
 	spec.Train.Batch = filled(pretrainImages, dev)
 	return pretraining.Step(spec, forecast.WorkData(n.image, workClassNames()), dev, threads)
 }
 
 // sampleWork draws some images with adapters throughout.
-func sampleWork(n benchNet, dev device.Device, threads int) (*bench.Step, error) {
+func sampleWork(n benchNet, dev device.Device, threads int) (*device.Workload, error) {
 	r, err := benchRun(n, 1)
 	if err != nil {
 		return nil, err
@@ -239,7 +241,7 @@ func sampleWork(n benchNet, dev device.Device, threads int) (*bench.Step, error)
 	return forecast.SampleStep(g, filled(sampleImages, dev))
 }
 
-func classifierWork(image device.Shape, dev device.Device, threads int) (*bench.Step, error) {
+func classifierWork(image device.Shape, dev device.Device, threads int) (*device.Workload, error) {
 	c := classifier.DefaultConfig(workClasses, threads)
 	c.Batch = classifierBatch
 	return forecast.ClassifierStep(forecast.WorkData(image, workClassNames()), dev, c)

@@ -47,7 +47,7 @@ func TestGradientAgainstFiniteDifferences(t *testing.T) {
 				return linalg.Inner(weights, statistics)
 			}
 			got, want := linalg.Inner(gradient, along), []float32{(at(h) - at(-h)) / (2 * h)}
-			if b.Kind == texture.Peaks { // the least of absolute values lies beside a kink, so only one side has its slope
+			if b.Statistic == texture.Peaks { // the least of absolute values lies beside a kink, so only one side has its slope
 				want = []float32{(at(short) - at(0)) / short, (at(0) - at(-short)) / short}
 			}
 			if !slices.ContainsFunc(want, func(want float32) bool { return linalg.Abs(got/want-1) < 0.02 }) {

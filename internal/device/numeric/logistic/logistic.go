@@ -1,4 +1,5 @@
 // Package logistic is a multinomial logistic regression on normalised features, with the same bits on every machine.
+// The guide fits it and the devices' ops steer by it, so it lies below both.
 package logistic
 
 import (

@@ -100,13 +100,13 @@ func (a *Adam) MarshalState() ([]byte, error) { return slices.Concat(a.StatePiec
 
 // StatePieces implements Optimizer.
 func (a *Adam) StatePieces() [][]byte {
-	return statePieces(kindAdam, []float64{a.power1, a.power2}, a.m, a.v)
+	return statePieces(algorithmAdam, []float64{a.power1, a.power2}, a.m, a.v)
 }
 
 // UnmarshalState implements Optimizer.
 func (a *Adam) UnmarshalState(state []byte) error {
 	scalars := make([]float64, 2)
-	if err := decodeState(state, kindAdam, scalars, a.m, a.v); err != nil {
+	if err := decodeState(state, algorithmAdam, scalars, a.m, a.v); err != nil {
 		return err
 	}
 	a.power1, a.power2 = scalars[0], scalars[1]

@@ -43,14 +43,14 @@ func (e *EMA) MarshalState() ([]byte, error) { return slices.Concat(e.StatePiece
 
 // StatePieces are MarshalState's bytes in pieces, which are valid until the next Update.
 func (e *EMA) StatePieces() [][]byte {
-	return statePieces(kindEMA, []float64{e.updates}, e.average)
+	return statePieces(algorithmEMA, []float64{e.updates}, e.average)
 }
 
 // UnmarshalState restores what MarshalState of an average of the same length
 // returned; on an error nothing changes.
 func (e *EMA) UnmarshalState(state []byte) error {
 	scalars := make([]float64, 1)
-	if err := decodeState(state, kindEMA, scalars, e.average); err != nil {
+	if err := decodeState(state, algorithmEMA, scalars, e.average); err != nil {
 		return err
 	}
 	e.updates = scalars[0]

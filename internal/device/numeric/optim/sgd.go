@@ -37,8 +37,8 @@ func (s *SGD) MarshalState() ([]byte, error) { return slices.Concat(s.StatePiece
 
 // StatePieces implements Optimizer.
 func (s *SGD) StatePieces() [][]byte {
-	return statePieces(kindSGD, nil, s.u)
+	return statePieces(algorithmSGD, nil, s.u)
 }
 
 // UnmarshalState implements Optimizer.
-func (s *SGD) UnmarshalState(state []byte) error { return decodeState(state, kindSGD, nil, s.u) }
+func (s *SGD) UnmarshalState(state []byte) error { return decodeState(state, algorithmSGD, nil, s.u) }

@@ -8,22 +8,23 @@ import (
 	"github.com/dploda/dploda/internal/format/floatbits"
 )
 
-// A state is, little-endian: the magic "OPT1", one byte of kind, the number of
+// A state is, little-endian: the magic "OPT1", one byte for the algorithm, the number of
 // scalars and of vectors (uint32 each), the vectors' common length (uint64),
 // the scalars' float64 bits, the vectors' float32 bits.
 const magic = "OPT1"
 
-type kind byte
+// algorithm says whose state it is.
+type algorithm byte
 
 const (
-	kindAdam kind = iota + 1
-	kindSGD
-	kindEMA
+	algorithmAdam algorithm = iota + 1
+	algorithmSGD
+	algorithmEMA
 )
 
 const headerLen = len(magic) + 1 + 4 + 4 + 8
 
-func appendHeader(b []byte, k kind, scalars, vectors, dim int) []byte {
+func appendHeader(b []byte, k algorithm, scalars, vectors, dim int) []byte {
 	b = append(b, magic...)
 	b = append(b, byte(k))
 	b = binary.LittleEndian.AppendUint32(b, uint32(scalars))
@@ -32,7 +33,7 @@ func appendHeader(b []byte, k kind, scalars, vectors, dim int) []byte {
 }
 
 // statePieces is a state in pieces that may share the vectors' memory.
-func statePieces(k kind, scalars []float64, vectors ...[]float32) [][]byte {
+func statePieces(k algorithm, scalars []float64, vectors ...[]float32) [][]byte {
 	head := appendHeader(nil, k, len(scalars), len(vectors), len(vectors[0]))
 	for _, s := range scalars {
 		head = binary.LittleEndian.AppendUint64(head, math.Float64bits(s))
@@ -46,7 +47,7 @@ func statePieces(k kind, scalars []float64, vectors ...[]float32) [][]byte {
 
 // decodeState fills scalars and vectors from a state of exactly their number
 // and lengths; anything else is an error and changes nothing.
-func decodeState(state []byte, k kind, scalars []float64, vectors ...[]float32) error {
+func decodeState(state []byte, k algorithm, scalars []float64, vectors ...[]float32) error {
 	dim := len(vectors[0])
 	header := appendHeader(nil, k, len(scalars), len(vectors), dim)
 	if want := headerLen + 8*len(scalars) + 4*dim*len(vectors); len(state) != want {

@@ -1,5 +1,5 @@
-// Package tensors is the way between dploda's slices and gorgonia's tensors, in which Go programs
-// get and give what has a name and a shape. They hold it; nothing is computed with them.
+// Package tensors converts between dploda's slices and gorgonia's tensors, in which Go programs get and give
+// weights and images. It stands apart so that only packages model and dataset link gorgonia.
 package tensors
 
 import (

@@ -1,4 +1,4 @@
-// Package vittest writes tiny vision transformers for tests.
+// Package vittest writes tiny vision transformers for the tests of several packages.
 package vittest
 
 import (

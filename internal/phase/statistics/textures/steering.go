@@ -84,19 +84,19 @@ func (s Steering) Valid() bool {
 }
 
 // Objective implements statistics.Kind. Errors count without the gains, which suit the noise but stress what nobody sees.
-func (k *Kind) Objective(p statistics.Pass, gains []float32, first int) statistics.Objective {
-	s := k.steering
+func (f *Features) Objective(p statistics.Pass, gains []float32, first int) statistics.Objective {
+	s := f.steering
 	o := statistics.Objective{Metric: make([]float32, len(gains)), Classifier: s.Classifier, Temperature: s.Temperature, Gain: 1, Smoothing: s.smoothing()}
 	weights := [...]float32{texture.Gram: 1, texture.Peaks: p.Peaks, texture.Plain: s.Maps}
-	for _, b := range k.Blocks {
+	for _, b := range f.Blocks {
 		for j := max(b.From, first); j < b.To; j++ {
-			o.Metric[j] = weights[b.Kind] / (gains[j] * gains[j])
+			o.Metric[j] = weights[b.Statistic] / (gains[j] * gains[j])
 		}
-		if b.Kind != texture.Peaks || b.From < first {
+		if b.Statistic != texture.Peaks || b.From < first {
 			continue
 		}
 		outward := s.Fade
-		if b.Level > k.pyramid.Thumbnail {
+		if b.Level > f.pyramid.Thumbnail {
 			outward = s.Grow
 		}
 		for least := b.From - first; least < b.To-first; least += 2 {
@@ -107,10 +107,10 @@ func (k *Kind) Objective(p statistics.Pass, gains []float32, first int) statisti
 }
 
 // Gradient implements statistics.Kind.
-func (k *Kind) Gradient(g *statistics.Graph, match func(device.Value) device.Value) device.Value {
-	values := k.Record(g)
+func (f *Features) Gradient(g *statistics.Graph, match func(device.Value) device.Value) device.Value {
+	values := f.Record(g)
 	return g.Pullback(values, match(values), g.Image)
 }
 
 // Schedule implements statistics.Kind.
-func (*Kind) Schedule(device.Stream, int, sampler.Cohort, float32) error { return nil }
+func (*Features) Schedule(device.Stream, int, sampler.Cohort, float32) error { return nil }

@@ -12,8 +12,8 @@ import (
 
 const whiteningName = "whitening"
 
-// Kind implements statistics.Kind.
-type Kind struct {
+// Features implements statistics.Kind.
+type Features struct {
 	statistics.Info
 	image, thumbnail device.Shape
 	pyramid          *texture.Pyramid
@@ -22,37 +22,37 @@ type Kind struct {
 }
 
 // New has no whitening until Prior is called, or its tensors are read from a file. Source: trials on the sets of tools/suite.py.
-func New(image, thumbnail device.Shape, depth texture.Depth, steering *Steering) *Kind {
+func New(image, thumbnail device.Shape, depth texture.Depth, steering *Steering) *Features {
 	weights, biases := texture.Filters(image.C)
 	p := texture.New(image.C, [2]int{image.H, image.W}, [2]int{thumbnail.H, thumbnail.W}, depth, weights, biases)
-	k := &Kind{image: image, thumbnail: thumbnail, pyramid: p, whitening: make([]float32, len(p.Levels)*texture.WhiteningSize), steering: steering}
-	k.Info = statistics.Info{
+	f := &Features{image: image, thumbnail: thumbnail, pyramid: p, whitening: make([]float32, len(p.Levels)*texture.WhiteningSize), steering: steering}
+	f.Info = statistics.Info{
 		Name: "texture statistics", Blocks: p.Blocks, Structure: sync.OnceValue(p.Structure), Share: 2, MinDeviation: 0.02, RawMetric: true,
 		Constant: []safetensors.Tensor{
 			{Name: "filters", Dims: texture.FilterDims(image.C), Data: weights},
 			{Name: "biases", Dims: []int{len(biases)}, Data: biases},
 		},
-		Fitted: []safetensors.Tensor{{Name: whiteningName, Dims: []int{len(p.Levels), texture.WhiteningSize}, Data: k.whitening}},
+		Fitted: []safetensors.Tensor{{Name: whiteningName, Dims: []int{len(p.Levels), texture.WhiteningSize}, Data: f.whitening}},
 	}
-	return k
+	return f
 }
 
 // Record implements statistics.Network.
-func (k *Kind) Record(g *statistics.Graph) device.Value {
-	p := k.pyramid
-	if g.Shape(g.Image) != k.image {
+func (f *Features) Record(g *statistics.Graph) device.Value {
+	p := f.pyramid
+	if g.Shape(g.Image) != f.image {
 		p = p.Thumbnails()
 	}
-	whitening := k.whitening[len(k.whitening)-len(p.Levels)*texture.WhiteningSize:]
+	whitening := f.whitening[len(f.whitening)-len(p.Levels)*texture.WhiteningSize:]
 	return g.Texture(g.Image, p, g.Constant(whiteningName, whitening, len(p.Levels), texture.WhiteningSize))
 }
 
 // Augment implements statistics.Network. The filters see the whole image.
-func (*Kind) Augment(device.Stream, int, statistics.Example) error { return nil }
+func (*Features) Augment(device.Stream, int, statistics.Example) error { return nil }
 
 // Cost implements statistics.Kind.
-func (k *Kind) Cost(l statistics.Load) statistics.Cost {
+func (f *Features) Cost(l statistics.Load) statistics.Cost {
 	const step, cached = 2.5, 0.3 // the latter in passes on a thumbnail
-	small := float64(k.thumbnail.Len()) / float64(k.image.Len())
+	small := float64(f.thumbnail.Len()) / float64(f.image.Len())
 	return statistics.Cost{Name: "guide", Cached: cached * small, Steering: step * (float64(l.Steps) + float64(small*float64(l.ThumbnailSteps)))}
 }

@@ -22,18 +22,18 @@ const (
 )
 
 // Prior implements statistics.Kind. It also sets the first whitening.
-func (k *Kind) Prior(_ *vit.Model, centre, deviations []float32) (radius float32, _ error) {
-	for _, b := range k.Blocks {
+func (f *Features) Prior(_ *vit.Model, centre, deviations []float32) (radius float32, _ error) {
+	for _, b := range f.Blocks {
 		for i := range b.Side {
-			k.whitening[b.Level*texture.WhiteningSize+i*b.Side+i] = 1
+			f.whitening[b.Level*texture.WhiteningSize+i*b.Side+i] = 1
 		}
 	}
 	images, random := make([]statistics.Example, priorImages), draws.New(draws.SeedKey(0, "guide")).Stream(0, 0, draws.Init)
 	for i := range images {
-		images[i].Image = statistics.DeadLeaves(k.image, random)
+		images[i].Image = statistics.DeadLeaves(f.image, random)
 	}
 	eachImage := func(use func(centred []float32)) error {
-		e, err := statistics.NewExtractor(k, k.image, nil, cpu.New(), 1)
+		e, err := statistics.NewExtractor(f, f.image, nil, cpu.New(), 1)
 		if err != nil {
 			return err
 		}
@@ -48,7 +48,7 @@ func (k *Kind) Prior(_ *vit.Model, centre, deviations []float32) (radius float32
 	if err := eachImage(func(v []float32) { linalg.AddScaled(mean, 1.0/priorImages, v) }); err != nil {
 		return 0, err
 	}
-	k.Recentre(centre, k.Structure().Symmetric(mean), 0)
+	f.Recentre(centre, f.Structure().Symmetric(mean), 0)
 	err := eachImage(func(v []float32) {
 		linalg.Rectify(v)
 		linalg.AddScaled(deviations, 1.0/priorImages, v)
@@ -59,26 +59,26 @@ func (k *Kind) Prior(_ *vit.Model, centre, deviations []float32) (radius float32
 
 // Recentre moves the centre by what stands out of the noise in the mean features, and whitens the Gram
 // matrices by the new centre, as CoinPress does (Biswas et al. 2020).
-func (k *Kind) Recentre(centre, mean []float32, noise float32) {
-	symmetric := k.Structure().Symmetric(mean)
-	for _, b := range k.Blocks {
+func (f *Features) Recentre(centre, mean []float32, noise float32) {
+	symmetric := f.Structure().Symmetric(mean)
+	for _, b := range f.Blocks {
 		if n, sure := b.Side, symmetric[b.From:b.To]; n > 0 { // large eigenvalues are surer than single values
 			linalg.Pack(sure, linalg.Shrink(linalg.Unpack(sure, n), make([]float32, n*n), n, eigenNoise*noise), n)
 			linalg.AddScaled(centre[b.From:b.To], 1, sure)
 			linalg.AddScaled(mean[b.From:b.To], -1, sure)
 		}
 	}
-	k.Structure().Denoise([][]float32{mean}, []float32{noise})
+	f.Structure().Denoise([][]float32{mean}, []float32{noise})
 	linalg.AddScaled(centre, 1, mean)
 
 	// A symmetric whitening keeps the statistics' structure.
-	symmetric, scratch := k.Structure().Symmetric(centre), make([]float32, 2*texture.WhiteningSize)
-	for _, b := range k.Blocks {
-		if b.Kind != texture.Gram {
+	symmetric, scratch := f.Structure().Symmetric(centre), make([]float32, 2*texture.WhiteningSize)
+	for _, b := range f.Blocks {
+		if b.Statistic != texture.Gram {
 			continue
 		}
 		n, centre := b.Side, centre[b.From:b.To]
-		gram, even, whitening := linalg.Unpack(centre, n), linalg.Unpack(symmetric[b.From:b.To], n), k.whitening[b.Level*texture.WhiteningSize:][:n*n]
+		gram, even, whitening := linalg.Unpack(centre, n), linalg.Unpack(symmetric[b.From:b.To], n), f.whitening[b.Level*texture.WhiteningSize:][:n*n]
 		inverse := linalg.MapEigenvalues(whitening, n, func(v float32) float32 { return 1 / v })
 		linalg.Congruence(gram, inverse, scratch, n)
 		linalg.Congruence(even, inverse, scratch, n)

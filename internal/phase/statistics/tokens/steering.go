@@ -15,18 +15,18 @@ import (
 const mapName, pullName = "tokens.map", "tokens.pull"
 
 // Objective implements statistics.Kind.
-func (k *Kind) Objective(p statistics.Pass, gains []float32, first int) statistics.Objective {
-	o := k.Kind.Objective(p, gains, first)
-	o.Metric = append(o.Metric, slices.Repeat([]float32{k.settings.Covariance}, k.settings.Pairs())...)
+func (f *Features) Objective(p statistics.Pass, gains []float32, first int) statistics.Objective {
+	o := f.Features.Objective(p, gains, first)
+	o.Metric = append(o.Metric, slices.Repeat([]float32{f.settings.Covariance}, f.settings.Pairs())...)
 	return o
 }
 
 // Gradient implements statistics.Kind. Both directions are normalised, so that their ratio depends on no data set.
-func (k *Kind) Gradient(g *statistics.Graph, match func(device.Value) device.Value) device.Value {
+func (f *Features) Gradient(g *statistics.Graph, match func(device.Value) device.Value) device.Value {
 	normalised := func(x device.Value) device.Value { return g.LayerNorm(x, g.Shape(x).C, 1e-12) }
-	values, tokens, net := k.record(g)
+	values, tokens, net := f.record(g)
 	both := g.Concat(values, tokens)
-	pull := g.Multiply(k.pulls(g), normalised(g.Add(k.target(g), g.Scale(tokens, -1))))
+	pull := g.Multiply(f.pulls(g), normalised(g.Add(f.target(g), g.Scale(tokens, -1))))
 	direction := g.Concat(normalised(match(values)), pull)
 	if g.Regional != nil && net != nil {
 		own, toward := g.Regional.Tokens(g, net)
@@ -36,20 +36,20 @@ func (k *Kind) Gradient(g *statistics.Graph, match func(device.Value) device.Val
 }
 
 // target crops an image's map as the image is cropped, and leaves the cohort's mean token to the pooled features.
-func (k *Kind) target(g *statistics.Graph) device.Value {
-	s := k.settings
+func (f *Features) target(g *statistics.Graph) device.Value {
+	s := f.settings
 	return g.CropMap(g.Input(mapName, device.Shape{C: s.Map.Len(), H: 1, W: 1}), g.Box(), device.MapCropping{Frequencies: s.Map.Grid, Grid: s.Grid, Cohort: g.Cohort, Contrast: s.Contrast})
 }
 
 // pulls spreads the pull, which the host sets as one short token, over the values of a crop's tokens.
-func (k *Kind) pulls(g *statistics.Graph) device.Value {
-	n := k.settings.Grid[0] * k.settings.Grid[1] * k.settings.Map.Channels / device.TokenAlignment
+func (f *Features) pulls(g *statistics.Graph) device.Value {
+	n := f.settings.Grid[0] * f.settings.Grid[1] * f.settings.Map.Channels / device.TokenAlignment
 	return g.MixTokens(g.Input(pullName, device.Shape{C: device.TokenAlignment, H: 1, W: 1}), g.Constant("tokens.ones", slices.Repeat([]float32{1}, n), n, 1))
 }
 
 // Schedule implements statistics.Kind. The maps stay on the device from the first step on.
-func (k *Kind) Schedule(stream device.Stream, first int, c sampler.Cohort, done float32) (err error) {
-	s, maps := k.settings, c.Targets[tokenmap.Name]
+func (f *Features) Schedule(stream device.Stream, first int, c sampler.Cohort, done float32) (err error) {
+	s, maps := f.settings, c.Targets[tokenmap.Name]
 	pull := s.Pull * max(0, 1-done/s.Until)
 	if maps == nil {
 		maps, pull = slices.Repeat([][]float32{make([]float32, s.Map.Len())}, len(c.Images)), 0
@@ -66,7 +66,7 @@ func (k *Kind) Schedule(stream device.Stream, first int, c sampler.Cohort, done 
 		if c.Annotations != nil {
 			objects = c.Annotations[i].Objects
 		}
-		box := k.encoder.Crop(objects, c.Random)
+		box := f.encoder.Crop(objects, c.Random)
 		if c.Crops != nil {
 			c.Crops[i] = box
 		}

@@ -41,7 +41,7 @@ func NewSettings(encoder *vit.Model, image device.Shape, size [2]int) *Settings 
 	}
 }
 
-// A Block is the statistics.Settings of a Kind.
+// A Block is the statistics.Settings of Features.
 type Block struct {
 	Encoder *pooled.Settings `json:"encoder"`
 	Tokens  *Settings        `json:"tokens"`
@@ -79,9 +79,9 @@ func (s *Settings) Pairs() int {
 	return (linalg.Triangle(s.Map.Channels) + device.TokenAlignment - 1) / device.TokenAlignment * device.TokenAlignment
 }
 
-// Kind implements statistics.Kind.
-type Kind struct {
-	*pooled.Kind
+// Features implements statistics.Kind.
+type Features struct {
+	*pooled.Features
 	settings   *Settings
 	encoder    *pooled.Settings
 	image      device.Shape
@@ -89,39 +89,39 @@ type Kind struct {
 }
 
 // New has no projection until Prior is called, or its tensors are read from a file.
-func New(s *Settings, e *pooled.Settings, image device.Shape) *Kind {
+func New(s *Settings, e *pooled.Settings, image device.Shape) *Features {
 	p := tokenmap.NewProjection(s.Map, e.Width, s.Grid)
-	k := &Kind{pooled.New(e), s, e, image, p}
-	k.Share, k.Targets, k.Blocks = 2, true, append(k.Blocks, texture.Block{From: e.Dim(), To: e.Dim() + s.Pairs()})
-	k.Emphasis = append(k.Emphasis, 0.25)
-	structure := shrinkage.Structure{Ends: append(k.Structure().Ends, k.Dim())}
-	k.Structure = func() shrinkage.Structure { return structure }
-	k.Constant = []safetensors.Tensor{
-		{Name: k.Prefix + "token_basis", Dims: []int{len(s.Map.Layers), s.Map.Channels, e.Width}, Data: p.Basis},
-		{Name: k.Prefix + "token_deviations", Dims: []int{s.Map.Channels}, Data: p.Deviations},
-		{Name: k.Prefix + "token_offsets", Dims: []int{s.Grid[0] * s.Grid[1], s.Map.Channels}, Data: p.Offsets},
+	f := &Features{pooled.New(e), s, e, image, p}
+	f.Share, f.Targets, f.Blocks = 2, true, append(f.Blocks, texture.Block{From: e.Dim(), To: e.Dim() + s.Pairs()})
+	f.Emphasis = append(f.Emphasis, 0.25)
+	structure := shrinkage.Structure{Ends: append(f.Structure().Ends, f.Dim())}
+	f.Structure = func() shrinkage.Structure { return structure }
+	f.Constant = []safetensors.Tensor{
+		{Name: f.Prefix + "token_basis", Dims: []int{len(s.Map.Layers), s.Map.Channels, e.Width}, Data: p.Basis},
+		{Name: f.Prefix + "token_deviations", Dims: []int{s.Map.Channels}, Data: p.Deviations},
+		{Name: f.Prefix + "token_offsets", Dims: []int{s.Grid[0] * s.Grid[1], s.Map.Channels}, Data: p.Offsets},
 	}
-	return k
+	return f
 }
 
 // Record implements statistics.Network.
-func (k *Kind) Record(g *statistics.Graph) device.Value {
-	values, _, _ := k.record(g)
+func (f *Features) Record(g *statistics.Graph) device.Value {
+	values, _, _ := f.record(g)
 	return values
 }
 
 // record also returns the projected tokens, less their mean.
-func (k *Kind) record(g *statistics.Graph) (values, centred device.Value, _ *vit.Network) {
-	features, net := k.Encode(g)
+func (f *Features) record(g *statistics.Graph) (values, centred device.Value, _ *vit.Network) {
+	features, net := f.Encode(g)
 	if net == nil {
 		return features, features, nil
 	}
-	n, channels, pairs := k.settings.Grid[0]*k.settings.Grid[1], k.settings.Map.Channels, k.settings.Pairs()
+	n, channels, pairs := f.settings.Grid[0]*f.settings.Grid[1], f.settings.Map.Channels, f.settings.Pairs()
 	centring := slices.Repeat([]float32{-1 / float32(n)}, n*n)
 	for i := range n {
 		centring[i*n+i]++
 	}
-	centred = g.MixTokens(k.projection.Project(g, net), g.Constant("tokens.centring", centring, n, n))
+	centred = g.MixTokens(f.projection.Project(g, net), g.Constant("tokens.centring", centring, n, n))
 
 	// Each side of the product selects one channel of every pair, half whitened.
 	var left, right []int
@@ -133,7 +133,7 @@ func (k *Kind) record(g *statistics.Graph) (values, centred device.Value, _ *vit
 	side := func(name string, columns []int) device.Value {
 		gains := make([]float32, pairs*channels)
 		for pair, c := range columns {
-			gains[pair*channels+c] = channelGain / linalg.Sqrt(k.projection.Deviations[c]+minDeviation)
+			gains[pair*channels+c] = channelGain / linalg.Sqrt(f.projection.Deviations[c]+minDeviation)
 		}
 		return g.Select(centred, g.Constant(name, gains, pairs, channels), append(columns, make([]int, pairs-len(columns))...))
 	}
@@ -145,17 +145,17 @@ func (k *Kind) record(g *statistics.Graph) (values, centred device.Value, _ *vit
 const channelGain, minDeviation = 4, 1e-3
 
 // Prior implements statistics.Kind.
-func (k *Kind) Prior(encoder *vit.Model, centre, deviations []float32) (radius float32, err error) {
+func (f *Features) Prior(encoder *vit.Model, centre, deviations []float32) (radius float32, err error) {
 	const deviation, longer = 0.25, 1.3
 	linalg.Fill(deviations, deviation)
-	radius, err = k.Kind.Prior(encoder, centre, deviations[:k.encoder.Dim()])
-	return longer * radius, errors.Join(err, k.projection.Fit(encoder, k.image, k.settings.Grid, k.encoder.Box))
+	radius, err = f.Features.Prior(encoder, centre, deviations[:f.encoder.Dim()])
+	return longer * radius, errors.Join(err, f.projection.Fit(encoder, f.image, f.settings.Grid, f.encoder.Box))
 }
 
 // Cost implements statistics.Kind.
-func (k *Kind) Cost(l statistics.Load) statistics.Cost {
+func (f *Features) Cost(l statistics.Load) statistics.Cost {
 	const buffers, lanes = 6, 16 // of the product and its gradient, on devices that do not fuse them
-	c := k.Kind.Cost(l)
-	c.DeviceBytes += int64(4 * buffers * lanes * k.settings.Grid[0] * k.settings.Grid[1] * k.settings.Pairs() * runtime.NumCPU())
+	c := f.Features.Cost(l)
+	c.DeviceBytes += int64(4 * buffers * lanes * f.settings.Grid[0] * f.settings.Grid[1] * f.settings.Pairs() * runtime.NumCPU())
 	return c
 }

@@ -18,7 +18,7 @@ import (
 
 var image = device.Shape{C: 1, H: 24, W: 32}
 
-func checked(t *testing.T, encoder *vit.Model) (*Kind, tokenmap.View) {
+func checked(t *testing.T, encoder *vit.Model) (*Features, tokenmap.View) {
 	e := pooled.NewSettings(encoder, image)
 	k := New(NewSettings(encoder, image, e.Size), e, image)
 	statisticstest.Check(t, k, image, encoder)

@@ -63,7 +63,7 @@ func (t benchmarkTask) Do(ctx context.Context, name []byte) ([]byte, error) {
 func formatSpeed(speed float64) []byte { return strconv.AppendFloat(nil, speed, 'g', 3, 64) }
 
 // step is the work of the phase with a mechanism of this name.
-func (t benchmarkTask) step(ctx context.Context, name string, dev device.Device) (*bench.Step, error) {
+func (t benchmarkTask) step(ctx context.Context, name string, dev device.Device) (*device.Workload, error) {
 	images := t.publicImages()
 	if name == t.Training().Phase && t.Network != nil {
 		return forecast.FinetuneStep(t.Plan, images, dev, 1, dev.Lanes())

@@ -8,7 +8,6 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase/sampler"
-	"github.com/dploda/dploda/internal/run/runner/trial"
 	"github.com/dploda/dploda/internal/run/runplan"
 )
 
@@ -135,7 +134,7 @@ func hours(r *runplan.Plan, rates *Rates, on machines) *Hours {
 		sample = 1 / (1/sample + 1/perCore(rates.Decode, on.cores))
 	}
 	if r.Spec.Sample.Tune { // steering its thumbnails takes little beside a large network
-		took := float64(trial.Batches*sampler.TrialImages(r.Spec.Sample)) * (1/sample + judging)
+		took := float64(sampler.TrialBatches*sampler.TrialImages(r.Spec.Sample)) * (1/sample + judging)
 		h.Total, h.phases = h.Total+took, h.phases+"trial "+FormatHours(took)+", "
 	}
 	h.Sample = h.steering + float64(drawn)/sample

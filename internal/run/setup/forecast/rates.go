@@ -151,7 +151,7 @@ func (r benchmark) finetuneRate(ctx context.Context, threads int, about time.Dur
 	}
 }
 
-func rateOf(ctx context.Context, step *bench.Step, threads int, atLeast time.Duration) (r rate, err error) {
+func rateOf(ctx context.Context, step *device.Workload, threads int, atLeast time.Duration) (r rate, err error) {
 	r.perSecond, r.busy, err = bench.Rate(ctx, step, threads, atLeast)
 	if choice.Process().Beside() {
 		r.busy = 1
@@ -211,7 +211,7 @@ func (r benchmark) autoencoderRates(ctx context.Context, atLeast time.Duration) 
 		return encode, decode, err
 	}
 	latents, ids := r.BlankLatents(n).Values, make([]int, n)
-	if encode, err = rateOf(ctx, &bench.Step{Images: n * encoder.Streams(), Run: func(ctx context.Context) error {
+	if encode, err = rateOf(ctx, &device.Workload{Images: n * encoder.Streams(), Run: func(ctx context.Context) error {
 		_, err := encoder.Encode(ctx, r.data, ids)
 		return err
 	}}, 1, atLeast); err != nil {
@@ -221,7 +221,7 @@ func (r benchmark) autoencoderRates(ctx context.Context, atLeast time.Duration) 
 	if err != nil {
 		return encode, decode, err
 	}
-	decode, err = rateOf(ctx, &bench.Step{Images: n * decoder.Streams(), Run: func(ctx context.Context) error {
+	decode, err = rateOf(ctx, &device.Workload{Images: n * decoder.Streams(), Run: func(ctx context.Context) error {
 		return decoder.Decode(ctx, latents, func(int, []uint8) {})
 	}}, 1, atLeast)
 	return encode, decode, err

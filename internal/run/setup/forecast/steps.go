@@ -7,7 +7,6 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/bench"
 	"github.com/dploda/dploda/internal/nn/classifier"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/sampler"
@@ -29,13 +28,13 @@ func WorkData(image device.Shape, classes []string) dataset.Dataset {
 }
 
 // FinetuneStep is a worker's part of a step on the first images of data.
-func FinetuneStep(r *runplan.Plan, data dataset.Dataset, dev device.Device, threads, images int) (*bench.Step, error) {
+func FinetuneStep(r *runplan.Plan, data dataset.Dataset, dev device.Device, threads, images int) (*device.Workload, error) {
 	t, learner, err := r.StartTraining(r.PublicWorker(data, dev, threads))
 	if err != nil {
 		return nil, err
 	}
 	state, sum := learner.Parameters(), phase.Step(t, r.Training(), images)
-	return &bench.Step{Images: images, HostBytes: r.HostBytes(threads), Run: func(ctx context.Context) error {
+	return &device.Workload{Images: images, HostBytes: r.HostBytes(threads), Run: func(ctx context.Context) error {
 		if err := t.SetParameters(state); err != nil {
 			return err
 		}
@@ -44,20 +43,20 @@ func FinetuneStep(r *runplan.Plan, data dataset.Dataset, dev device.Device, thre
 }
 
 // SampleStep draws n images, or latents, and forgets them.
-func SampleStep(g *sampler.Generator, n int) (*bench.Step, error) {
+func SampleStep(g *sampler.Generator, n int) (*device.Workload, error) {
 	d, err := g.Compile()
 	if err != nil {
 		return nil, err
 	}
 	d.Sampler.Decoder = undecoded{}
-	return &bench.Step{Images: n, Run: func(ctx context.Context) error {
+	return &device.Workload{Images: n, Run: func(ctx context.Context) error {
 		return d.Draw(ctx, sampler.Range(0, n), func(int, []uint8) error { return nil })
 	}}, nil
 }
 
 // ClassifierStep is one step of a classifier's training, which is taken apart at
 // its own report of each step.
-func ClassifierStep(data dataset.Dataset, dev device.Device, c classifier.Config) (*bench.Step, error) {
+func ClassifierStep(data dataset.Dataset, dev device.Device, c classifier.Config) (*device.Workload, error) {
 	c.Epochs, c.Replicas = 1<<8, 1
 	data = repeated{data, 1 << 6} // or each step would end an epoch, which costs more
 	next, stop := iter.Pull(func(yield func(error) bool) {
@@ -72,7 +71,7 @@ func ClassifierStep(data dataset.Dataset, dev device.Device, c classifier.Config
 			yield(err)
 		}
 	})
-	return &bench.Step{Images: c.Batch, Close: stop, Run: func(ctx context.Context) error {
+	return &device.Workload{Images: c.Batch, Close: stop, Run: func(ctx context.Context) error {
 		err, ok := next()
 		if !ok {
 			return fmt.Errorf("the classifier's training has ended")

@@ -1,5 +1,4 @@
-// Package trial chooses a run's guidance and noise on small batches, by their discrepancy from released statistics.
-package trial
+package sampler
 
 import (
 	"math"
@@ -8,21 +7,21 @@ import (
 	"gonum.org/v1/gonum/stat"
 )
 
-// A Setting is sample.guidance and mixture.noise.
-type Setting struct{ Guidance, Noise float64 }
+// A TrialSetting is sample.guidance and mixture.noise.
+type TrialSetting struct{ Guidance, Noise float64 }
 
 // Lower values are tried, by these divisors: the adapters have not been trained on more noise.
 var guidanceDivisors, noiseDivisors = [...]float64{3, math.Inf(1)}, [...]float64{2.5, 6.25}
 
-// Batches is the most that Choose measures.
-const Batches = 1 + len(guidanceDivisors) + len(noiseDivisors)
+// TrialBatches is the most that ChooseByTrial measures.
+const TrialBatches = 1 + len(guidanceDivisors) + len(noiseDivisors)
 
-// Choose lowers the guidance and then the noise, where that is clearly better. measure returns what a
-// sampler.Judge says of a batch, which has the same seeds at every setting.
-func Choose(start Setting, seesLayouts bool, measure func(Setting) ([]float64, error)) (Setting, error) {
+// ChooseByTrial lowers the guidance and then the noise, where that is clearly better. measure returns what a
+// Judge says of a batch, which has the same seeds at every setting.
+func ChooseByTrial(start TrialSetting, seesLayouts bool, measure func(TrialSetting) ([]float64, error)) (TrialSetting, error) {
 	best := start
 	least, err := measure(best)
-	try := func(s Setting, handicap float64) {
+	try := func(s TrialSetting, handicap float64) {
 		if err != nil || s == best {
 			return
 		}
@@ -32,14 +31,14 @@ func Choose(start Setting, seesLayouts bool, measure func(Setting) ([]float64, e
 		}
 	}
 	for _, d := range guidanceDivisors {
-		try(Setting{start.Guidance / d, best.Noise}, 1)
+		try(TrialSetting{start.Guidance / d, best.Noise}, 1)
 	}
 	handicap := 1.0
 	if !seesLayouts { // which are what the noise is for, so only gross harm to the textures outweighs them
 		handicap = 2
 	}
 	for _, d := range noiseDivisors {
-		try(Setting{best.Guidance, start.Noise / d}, handicap)
+		try(TrialSetting{best.Guidance, start.Noise / d}, handicap)
 	}
 	return best, err
 }

@@ -1,5 +1,4 @@
-// Package public opens a folder of images for a measurement that no ε covers.
-package public
+package inputs
 
 import (
 	"github.com/dploda/dploda/dataset"
@@ -8,8 +7,9 @@ import (
 	"github.com/dploda/dploda/internal/inputs/config"
 )
 
-// Open scales the training images of a folder to a shape. It refuses those that a site's state folder knows as private, unless that is "".
-func Open(folder, state string, shape device.Shape) (dataset.Dataset, error) {
+// OpenPublic opens the training images of a folder, scaled to a shape, for a measurement that no ε covers.
+// It refuses images that the ledger in the state folder knows as private; with state "" it checks nothing.
+func OpenPublic(folder, state string, shape device.Shape) (dataset.Dataset, error) {
 	found, err := dataset.Survey(folder)
 	if err != nil {
 		return nil, err

@@ -6,8 +6,8 @@ import (
 	"github.com/dploda/dploda/internal/format/safetensors"
 )
 
-// Kind says which files of a repository make a model.
-type Kind struct {
+// FileSet says which files of a repository make a model.
+type FileSet struct {
 	// required are groups of which the model has one file each. The first holds its weights.
 	required [][]string
 	// decisive are files that a model may lack, but is another model without.
@@ -26,7 +26,7 @@ const (
 // The kinds of model that a config may name.
 var (
 	// Base is a UNet2DModel, alone or in a diffusers pipeline.
-	Base = Kind{
+	Base = FileSet{
 		required: [][]string{variants(weightsFile, "unet/"+weightsFile), {configFile, "unet/" + configFile}},
 		decisive: []string{schedulerFile, "scheduler/" + schedulerFile, "unet/" + schedulerFile, "dploda.json", "unet/dploda.json"},
 		optional: []string{
@@ -35,11 +35,11 @@ var (
 		parts: []string{"vae/", "vqvae/"},
 	}
 	// Autoencoder is one of diffusers, in a repository of its own.
-	Autoencoder = Kind{required: [][]string{variants(weightsFile), {configFile}}, optional: []string{"README.md"}}
+	Autoencoder = FileSet{required: [][]string{variants(weightsFile), {configFile}}, optional: []string{"README.md"}}
 	// Transformer is a vision transformer of transformers, with the statistics of its pixels.
-	Transformer = Kind{required: [][]string{variants("model.safetensors"), {configFile}}, decisive: []string{"preprocessor_config.json"}}
+	Transformer = FileSet{required: [][]string{variants("model.safetensors"), {configFile}}, decisive: []string{"preprocessor_config.json"}}
 	// Encoder is a ResNet of timm. Its card names its licence.
-	Encoder = Kind{required: [][]string{variants("model.safetensors"), {configFile}}, optional: []string{"README.md"}}
+	Encoder = FileSet{required: [][]string{variants("model.safetensors"), {configFile}}, optional: []string{"README.md"}}
 )
 
 // variants lists the plain files first, and then the other forms of each.
@@ -52,9 +52,9 @@ func variants(plain ...string) []string {
 }
 
 // wanted are the files to look for: of a group none after the first that exists.
-func (k Kind) wanted(exists func(string) bool) (files []string) {
-	groups := slices.Clone(k.required)
-	for _, part := range k.parts {
+func (set FileSet) wanted(exists func(string) bool) (files []string) {
+	groups := slices.Clone(set.required)
+	for _, part := range set.parts {
 		if groups = append(groups, []string{part + configFile}); exists(part + configFile) {
 			groups = append(groups, variants(part+weightsFile))
 		}
@@ -65,12 +65,12 @@ func (k Kind) wanted(exists func(string) bool) (files []string) {
 		}
 		files = append(files, group...)
 	}
-	return slices.Concat(files, k.decisive, k.optional)
+	return slices.Concat(files, set.decisive, set.optional)
 }
 
 // missing is a required file that does not exist; "" if none.
-func (k Kind) missing(exists func(string) bool) string {
-	for _, group := range k.required {
+func (set FileSet) missing(exists func(string) bool) string {
+	for _, group := range set.required {
 		if !slices.ContainsFunc(group, exists) {
 			return group[0]
 		}
