@@ -22,6 +22,7 @@ import (
 	"github.com/dploda/dploda/internal/device/cuda/emulation"
 	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/unet"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -203,7 +204,7 @@ func stripesBase(t *testing.T) string {
 	c.SampleHeight, c.SampleWidth, c.InChannels, c.OutChannels, c.NumClassEmbeds = stripesSide, stripesSide, 3, 3, 3
 	c.BlockOutChannels, c.LayersPerBlock, c.NormNumGroups = []int{8, 8}, 1, 4
 	c.DownBlockTypes, c.UpBlockTypes = []string{"DownBlock2D", "DownBlock2D"}, []string{"UpBlock2D", "UpBlock2D"}
-	b, err := unet.NewBase(c, draws.New(draws.SeedKey(1, "stripes base")))
+	b, err := denoiser.NewBase(c, draws.New(draws.SeedKey(1, "stripes base")))
 	check(t, err)
 	folder := filepath.Join(t.TempDir(), "base")
 	check(t, b.Save(folder))

@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/format/owner"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/unet"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
@@ -28,7 +29,7 @@ func oblongBase(t *testing.T) string {
 	c.SampleHeight, c.SampleWidth, c.InChannels, c.OutChannels, c.NumClassEmbeds = 20, 12, 12, 12, 5
 	c.BlockOutChannels, c.LayersPerBlock, c.NormNumGroups = []int{8, 8}, 1, 4
 	c.DownBlockTypes, c.UpBlockTypes = []string{"DownBlock2D", "DownBlock2D"}, []string{"UpBlock2D", "UpBlock2D"}
-	b, err := unet.NewBase(c, draws.New(draws.SeedKey(1, "oblong base")))
+	b, err := denoiser.NewBase(c, draws.New(draws.SeedKey(1, "oblong base")))
 	if err != nil {
 		t.Fatal(err)
 	}

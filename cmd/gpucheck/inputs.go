@@ -12,6 +12,7 @@ import (
 
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/nn/vit"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/unet"
 )
 
@@ -42,7 +43,7 @@ func writeTinyBase(folder string, side int) error {
 	c.SampleHeight, c.SampleWidth, c.InChannels, c.OutChannels, c.NumClassEmbeds = side, side, 3, 3, 3
 	c.BlockOutChannels, c.LayersPerBlock, c.NormNumGroups = []int{8}, 1, 4
 	c.DownBlockTypes, c.UpBlockTypes = []string{"DownBlock2D"}, []string{"UpBlock2D"}
-	base, err := unet.NewBase(c, draws.New(draws.SeedKey(1, "gpucheck")))
+	base, err := denoiser.NewBase(c, draws.New(draws.SeedKey(1, "gpucheck")))
 	if err != nil {
 		return err
 	}

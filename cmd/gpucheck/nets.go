@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/unet"
 )
@@ -89,7 +90,7 @@ func (n net) sized() net {
 // trained is a network with random weights and random images for it.
 type trained struct {
 	net
-	base        *unet.Base
+	base        *denoiser.Base
 	spec        adapter.Spec
 	adapter     *adapter.Adapter
 	data        *dataset.Memory
@@ -101,12 +102,12 @@ func (s *testbed) trained(n net) (*trained, error) {
 	if t := s.made[n.name]; t != nil {
 		return t, nil
 	}
-	t := &trained{net: n, time: unet.TimeTable(n.config, timesteps), spec: adapter.Spec{
+	t := &trained{net: n, time: n.config.TimeTable(timesteps), spec: adapter.Spec{
 		Kind: adapter.LoDA, Rank: n.rank, Alpha: float64(n.rank), Nonlinearity: adapter.SiLU, Targets: []string{adapter.TargetConv}, Classes: classes,
 	}}
 	key := draws.New(draws.SeedKey(1, "gpucheck"))
 	var err error
-	if t.base, err = unet.NewBase(n.config, key); err != nil {
+	if t.base, err = denoiser.NewBase(n.config, key); err != nil {
 		return nil, err
 	}
 	if t.adapter, err = adapter.Start(t.base, t.spec, key); err != nil {

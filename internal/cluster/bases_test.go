@@ -62,7 +62,7 @@ func testKeepsBase(t *testing.T, kind jobs.Kind, text string) {
 		t.Fatal(err)
 	}
 	loaded, err := pretrained.Load(folder)
-	if err != nil || loaded.Config.SampleHeight == 0 {
+	if err != nil || loaded.Layout().Height == 0 {
 		t.Fatal(err)
 	}
 	there := func() (files int) { // that are old

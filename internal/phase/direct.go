@@ -9,15 +9,15 @@ import (
 	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/internal/phase/section"
 	"github.com/dploda/dploda/internal/phase/task"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/model/unet"
 )
 
 // SetDirect makes this a run that trains a classifier and no generator. For report and statement, the
 // file of its public initial values stands in for a base, and origin says where these come from.
 func (r *Run) SetDirect(opener task.Opener, start []byte, origin string) {
 	r.Opener, r.Base = opener, &pretrained.Base{
-		Base: new(unet.Base), Hash: sampler.Hash(start), Source: "none",
+		Base: new(denoiser.Base), Hash: sampler.Hash(start), Source: "none",
 		Traits: pretrained.Traits{Image: [3]int(r.Spec.Direct.Image), PublicData: "no images: " + origin},
 	}
 }

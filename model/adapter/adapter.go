@@ -10,7 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/numeric/tensors"
 	"github.com/dploda/dploda/internal/nn/draws"
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // Adapter is what a run trains, with its values.
@@ -21,14 +21,14 @@ type Adapter struct {
 }
 
 // classWeight is the class embedding's tensor.
-const classWeight = unet.ClassEmbedding + ".weight"
+const classWeight = denoiser.ClassEmbedding + ".weight"
 
 // Start returns the adapter with which training begins. It depends on public
 // things only, the base and the draws: A is uniform as PEFT starts it
 // (kaiming_uniform_ with a=√5), B zero, every row of the class embedding the
 // base's row for no label (its last; zero where the base has no classes), and
 // the weights of full fine-tuning are the base's.
-func Start(base *unet.Base, s Spec, d *draws.Draws) (*Adapter, error) {
+func Start(base *denoiser.Base, s Spec, d *draws.Draws) (*Adapter, error) {
 	params, err := s.Parameters(base.Config)
 	if err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func Start(base *unet.Base, s Spec, d *draws.Draws) (*Adapter, error) {
 		switch {
 		case strings.HasSuffix(p.Name, suffixA):
 			fanIn := p.Len() / p.Dims[0]
-			unet.KaimingUniform(dst, fanIn, d.Stream(uint64(i), 0, draws.Init))
+			denoiser.KaimingUniform(dst, fanIn, d.Stream(uint64(i), 0, draws.Init))
 		case strings.HasSuffix(p.Name, suffixB):
 		case p.Name == classWeight && s.Classes > 0:
 			repeatLastRow(dst, base.Tensor(classWeight), p.Dims[1])
@@ -55,7 +55,9 @@ func Start(base *unet.Base, s Spec, d *draws.Draws) (*Adapter, error) {
 }
 
 // KeepClasses starts the classes' embeddings from the base's, whose classes are the adapter's.
-func (a *Adapter) KeepClasses(base *unet.Base) { copy(a.Tensor(classWeight), base.Tensor(classWeight)) }
+func (a *Adapter) KeepClasses(base *denoiser.Base) {
+	copy(a.Tensor(classWeight), base.Tensor(classWeight))
+}
 
 // repeatLastRow sets every row of dst to the last row of table.
 func repeatLastRow(dst, table []float32, width int) {
@@ -120,19 +122,19 @@ func (a *Adapter) Dense(name string) *tensor.Dense {
 
 // SetParams sets all parameters of an executable of list: the adapter's where
 // it has them, else the base's.
-func (a *Adapter) SetParams(exe device.Executable, list *device.OpList, base *unet.Base) error {
-	return unet.SetParams(exe, list, a.Tensor, base.Tensor)
+func (a *Adapter) SetParams(exe device.Executable, list *device.OpList, base *denoiser.Base) error {
+	return denoiser.SetParams(exe, list, a.Tensor, base.Tensor)
 }
 
 // SetOffParams is SetParams for sampling where the adapter is switched off, on a
 // list of Kind None with the same Classes: of the adapter only a fresh class
 // embedding, the rest is the base's, also what full fine-tuning trained.
-func (a *Adapter) SetOffParams(exe device.Executable, list *device.OpList, base *unet.Base) error {
+func (a *Adapter) SetOffParams(exe device.Executable, list *device.OpList, base *denoiser.Base) error {
 	classes := func(name string) []float32 {
 		if name != classWeight || a.Spec.Classes == 0 {
 			return nil
 		}
 		return a.Tensor(name)
 	}
-	return unet.SetParams(exe, list, classes, base.Tensor)
+	return denoiser.SetParams(exe, list, classes, base.Tensor)
 }

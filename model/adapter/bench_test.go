@@ -7,6 +7,7 @@ import (
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/unet"
 )
 
@@ -36,7 +37,7 @@ func BenchmarkDemo(b *testing.B) {
 }
 
 func benchmark(b *testing.B, spec adapter.Spec, mode device.GradMode) {
-	base, err := unet.NewBase(demo, draws.New(draws.SeedKey(1, "base")))
+	base, err := denoiser.NewBase(demo, draws.New(draws.SeedKey(1, "base")))
 	if err != nil {
 		b.Fatal(err)
 	}

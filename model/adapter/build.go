@@ -4,23 +4,23 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // Build records in b the base's network with what the spec attaches to it.
 // What the spec trains is declared trainable, everything else frozen.
-func Build(b *device.Builder, base unet.Config, s Spec) (*unet.Net, error) {
+func Build(b *device.Builder, base denoiser.Config, s Spec) (*denoiser.Net, error) {
 	if err := s.Validate(); err != nil {
 		return nil, err
 	}
-	modules, err := base.Modules()
+	modules, err := denoiser.Modules(base)
 	if err != nil {
 		return nil, err
 	}
 	if err := s.checkTargets(modules); err != nil {
 		return nil, err
 	}
-	opts := unet.Options{TruncateClassGradient: slices.Contains(s.Targets, TargetUp), ClassGradientScale: s.ClassGradientScale}
+	opts := denoiser.Options{TruncateClassGradient: slices.Contains(s.Targets, TargetUp), ClassGradientScale: s.ClassGradientScale}
 	if s.Classes > 0 {
 		opts.ClassRows = s.Classes + 1
 	}
@@ -30,7 +30,7 @@ func Build(b *device.Builder, base unet.Config, s Spec) (*unet.Net, error) {
 	case Full:
 		opts.Trainable = s.targeted
 	}
-	return unet.Build(b, base, opts)
+	return denoiser.Build(b, base, opts)
 }
 
 // The parameters of an adapter, after its module's name.
@@ -41,12 +41,12 @@ const (
 
 // adapt returns y + (alpha/rank)·B(g(A(x))) for a targeted module. The scale
 // is applied between g and B, where there are fewest channels.
-func (s Spec) adapt(b *device.Builder, m unet.Module, x, y device.Value) device.Value {
+func (s Spec) adapt(b *device.Builder, m denoiser.Module, x, y device.Value) device.Value {
 	if !s.targeted(m) {
 		return y
 	}
 	var h device.Value
-	if m.Role == unet.RoleConv {
+	if m.Role == denoiser.RoleConv {
 		a := b.Param(m.Name+suffixA, true, s.Rank, m.In, m.Kernel, m.Kernel)
 		h = b.Conv2D(x, a, device.NoParam, m.Conv)
 	} else {
@@ -61,7 +61,7 @@ func (s Spec) adapt(b *device.Builder, m unet.Module, x, y device.Value) device.
 	if scale := s.scale(); scale != 1 {
 		h = b.Scale(h, scale)
 	}
-	if m.Role == unet.RoleConv {
+	if m.Role == denoiser.RoleConv {
 		h = b.Conv2D(h, b.Param(m.Name+suffixB, true, m.Out, s.Rank, 1, 1), device.NoParam, device.Pad(0))
 	} else {
 		h = b.Linear(h, b.Param(m.Name+suffixB, true, m.Out, s.Rank), device.NoParam)
@@ -71,7 +71,7 @@ func (s Spec) adapt(b *device.Builder, m unet.Module, x, y device.Value) device.
 
 // Parameters lists what the spec trains on a base, in the order of the flat
 // vector.
-func (s Spec) Parameters(base unet.Config) ([]device.Param, error) {
+func (s Spec) Parameters(base denoiser.Config) ([]device.Param, error) {
 	b := device.NewBuilder()
 	if _, err := Build(b, base, s); err != nil {
 		return nil, err
@@ -90,7 +90,7 @@ func (s Spec) Parameters(base unet.Config) ([]device.Param, error) {
 }
 
 // Dim is the length of that vector.
-func (s Spec) Dim(base unet.Config) (int, error) {
+func (s Spec) Dim(base denoiser.Config) (int, error) {
 	params, err := s.Parameters(base)
 	return size(params), err
 }

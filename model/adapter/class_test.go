@@ -6,7 +6,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/testkit/unettest"
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 func TestClassGradientScaleChangesNothingElse(t *testing.T) {
@@ -21,7 +21,7 @@ func TestClassGradientScaleChangesNothingElse(t *testing.T) {
 		s := p.Run(t, batch, labels(0, 1, 3))
 		return p.Prediction(t, s, 1), p.Gradient(t, s, 1)
 	}
-	const class, scale = unet.ClassEmbedding + ".weight", 5
+	const class, scale = denoiser.ClassEmbedding + ".weight", 5
 	plain, want := run(0)
 	scaled, got := run(scale)
 	if !slices.Equal(plain, scaled) {

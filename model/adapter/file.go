@@ -9,13 +9,13 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/format/safetensors"
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // Header is what an adapter file says about itself.
 type Header struct {
 	Spec     Spec
-	BaseHash string // unet.Base.Hash of the base that it belongs to
+	BaseHash string // denoiser.Base.Hash of the base that it belongs to
 	TestMode bool   // trained with a test seed: without privacy
 	// Sampling says how to sample with the adapter, in the words of whoever
 	// trained it; "" if nothing does.
@@ -150,7 +150,7 @@ func ReadHeader(path string) (Header, []safetensors.Tensor, error) {
 }
 
 // Load reads an adapter of the given base. One of another base is refused.
-func Load(path string, base *unet.Base) (*Adapter, error) {
+func Load(path string, base *denoiser.Base) (*Adapter, error) {
 	h, tensors, err := ReadHeader(path)
 	if err != nil {
 		return nil, err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/unet"
 )
 
@@ -69,7 +70,7 @@ func TestStartDependsOnTheSeed(t *testing.T) {
 func TestStartOfUnconditionalBase(t *testing.T) {
 	base, _ := load(t, "ddpm")
 	table := start(t, base, cases[1].spec, 1).Tensor("class_embedding.weight")
-	if len(table) != 3*base.Config.TimeDim() || slices.ContainsFunc(table, func(v float32) bool { return v != 0 }) {
+	if len(table) != 3*base.Config.(unet.Config).TimeDim() || slices.ContainsFunc(table, func(v float32) bool { return v != 0 }) {
 		t.Errorf("the class embedding is not a table of zeros: %d values", len(table))
 	}
 }
@@ -161,7 +162,7 @@ func TestHeader(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(h, a.Header) || len(tensors) != len(a.Parameters()) {
 		t.Errorf("%+v with %d tensors, %v", h, len(tensors), err)
 	}
-	if _, _, err := adapter.ReadHeader(filepath.Join("..", "unet", "testdata", "plain", unet.WeightsFile)); err == nil {
+	if _, _, err := adapter.ReadHeader(filepath.Join("..", "unet", "testdata", "plain", denoiser.WeightsFile)); err == nil {
 		t.Error("a base's weights were taken for an adapter")
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/testkit/unettest"
 	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/unet"
 )
 
@@ -26,7 +27,7 @@ var cases = []struct {
 	{"levels", adapter.Spec{Kind: adapter.LoRA, Rank: 1, Alpha: 1, Targets: []string{"attention"}}},
 }
 
-func load(t testing.TB, variant string) (*unet.Base, unettest.Golden) {
+func load(t testing.TB, variant string) (*denoiser.Base, unettest.Golden) {
 	t.Helper()
 	folder := filepath.Join("..", "unet", "testdata", variant)
 	base, err := unet.LoadBase(folder)
@@ -36,7 +37,7 @@ func load(t testing.TB, variant string) (*unet.Base, unettest.Golden) {
 	return base, unettest.Read(t, filepath.Join(folder, "golden.safetensors"))
 }
 
-func start(t testing.TB, base *unet.Base, spec adapter.Spec, seed uint64) *adapter.Adapter {
+func start(t testing.TB, base *denoiser.Base, spec adapter.Spec, seed uint64) *adapter.Adapter {
 	t.Helper()
 	a, err := adapter.Start(base, spec, draws.New(draws.SeedKey(seed, "adapter")))
 	if err != nil {
@@ -45,9 +46,9 @@ func start(t testing.TB, base *unet.Base, spec adapter.Spec, seed uint64) *adapt
 	return a
 }
 
-func compile(t testing.TB, base *unet.Base, spec adapter.Spec, mode device.GradMode) *unettest.Program {
+func compile(t testing.TB, base *denoiser.Base, spec adapter.Spec, mode device.GradMode) *unettest.Program {
 	t.Helper()
-	return unettest.Compile(t, base.Config, mode, func(b *device.Builder) (*unet.Net, error) {
+	return unettest.Compile(t, base.Config, mode, func(b *device.Builder) (*denoiser.Net, error) {
 		return adapter.Build(b, base.Config, spec)
 	})
 }

@@ -5,7 +5,7 @@ import (
 
 	"gorgonia.org/tensor"
 
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // Merge returns the base with the adapter in its own weights: a network without
@@ -13,7 +13,7 @@ import (
 // linear adapter becomes part of its layer, W + (alpha/rank)·B·A (Hu et al.
 // 2021, section 4.1); the fresh class embedding takes the place of the base's.
 // One with a nonlinearity cannot be merged.
-func (a *Adapter) Merge(base *unet.Base) (*unet.Base, error) {
+func (a *Adapter) Merge(base *denoiser.Base) (*denoiser.Base, error) {
 	s := a.Spec
 	adapters := s.Kind == LoDA || s.Kind == LoRA
 	if adapters && s.Nonlinearity != Identity && s.Nonlinearity != "" {
@@ -21,9 +21,9 @@ func (a *Adapter) Merge(base *unet.Base) (*unet.Base, error) {
 	}
 	config := base.Config
 	if s.Classes > 0 {
-		config.NumClassEmbeds = s.Classes + 1
+		config = config.WithClasses(s.Classes + 1)
 	}
-	params, err := config.Parameters()
+	params, err := denoiser.Parameters(config)
 	if err != nil {
 		return nil, err
 	}
@@ -35,11 +35,11 @@ func (a *Adapter) Merge(base *unet.Base) (*unet.Base, error) {
 		}
 		weights[p.Name] = w.Clone().(*tensor.Dense)
 	}
-	b, err := unet.FromDense(config, weights)
+	b, err := denoiser.FromDense(config, weights)
 	if err != nil || !adapters {
 		return b, err
 	}
-	modules, err := base.Config.Modules()
+	modules, err := denoiser.Modules(base.Config)
 	if err != nil {
 		return nil, err
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/testkit/unettest"
 	"github.com/dploda/dploda/model/adapter"
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // TestMergedPredictsTheSame: a plain network of the merged weights predicts what
@@ -69,7 +69,7 @@ func TestMergeScales(t *testing.T) {
 	unettest.Close(t, "twice the change", twice, once)
 }
 
-func hash(t *testing.T, b *unet.Base) string {
+func hash(t *testing.T, b *denoiser.Base) string {
 	t.Helper()
 	h, err := b.Hash()
 	if err != nil {
@@ -94,8 +94,8 @@ func TestMergeOfWeights(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if merged.Config.NumClassEmbeds != 3 {
-		t.Errorf("%d class rows, want 3", merged.Config.NumClassEmbeds)
+	if merged.Layout().ClassRows != 3 {
+		t.Errorf("%d class rows, want 3", merged.Layout().ClassRows)
 	}
 	for _, p := range merged.Parameters() {
 		want := a.Tensor(p.Name)

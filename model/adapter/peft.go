@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/system/disk"
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // The files of a PEFT adapter's folder.
@@ -35,7 +35,7 @@ func (a *Adapter) SavePEFT(folder string) error {
 		"inference_mode": true,
 	}
 	if s.Classes > 0 {
-		config["modules_to_save"] = []string{unet.ClassEmbedding}
+		config["modules_to_save"] = []string{denoiser.ClassEmbedding}
 	}
 	content, err := json.MarshalIndent(config, "", "  ")
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // Kind is what is trained.
@@ -58,14 +58,14 @@ type Spec struct {
 	Alpha        float64 // LoDA, LoRA: B's output is scaled by Alpha/Rank
 	Nonlinearity string  // LoDA: identity, silu or relu; LoRA: identity or empty
 
-	// Targets are presets or module names of diffusers with * for any
+	// Targets are presets or module names of the base's library with * for any
 	// characters, such as "up_blocks.*.conv1"; one with a leading ! excludes.
 	Targets []string
 
 	// Classes > 0 gives the network a fresh trainable class embedding of
 	// Classes+1 rows, the last for "no label". 0 keeps the base's own.
 	Classes int
-	// ClassGradientScale is unet.Options'. It matters only in training, and is not stored.
+	// ClassGradientScale is denoiser.Options'. It matters only in training, and is not stored.
 	ClassGradientScale float32
 }
 
@@ -133,7 +133,7 @@ func (s Spec) validateTargets() error {
 func (s Spec) scale() float32 { return float32(s.Alpha / float64(s.Rank)) }
 
 // targeted says whether a module is among the targets.
-func (s Spec) targeted(m unet.Module) bool {
+func (s Spec) targeted(m denoiser.Module) bool {
 	in := false
 	for _, t := range s.Targets {
 		if pattern, exclude := strings.CutPrefix(t, "!"); !exclude {
@@ -145,16 +145,16 @@ func (s Spec) targeted(m unet.Module) bool {
 	return in
 }
 
-func matches(target string, m unet.Module) bool {
+func matches(target string, m denoiser.Module) bool {
 	switch target {
 	case TargetConv:
-		return m.Role == unet.RoleConv
+		return m.Role == denoiser.RoleConv
 	case TargetUp:
-		return m.Role == unet.RoleConv && (strings.HasPrefix(m.Name, "up_blocks.") || m.Name == "conv_out")
+		return m.Role == denoiser.RoleConv && (strings.HasPrefix(m.Place, "up_blocks.") || m.Place == "conv_out")
 	case TargetAttention:
-		return strings.Contains(m.Name, ".attentions.")
+		return strings.Contains(m.Place, ".attentions.")
 	case TargetTime:
-		return m.Role == unet.RoleTime
+		return m.Role == denoiser.RoleTime
 	case TargetAll:
 		return true
 	}
@@ -163,15 +163,15 @@ func matches(target string, m unet.Module) bool {
 }
 
 // adaptable says whether an adapter can be attached to a module.
-func adaptable(m unet.Module) bool {
-	return m.Role == unet.RoleConv || m.Role == unet.RoleAttention || m.Role == unet.RoleTime
+func adaptable(m denoiser.Module) bool {
+	return m.Role == denoiser.RoleConv || m.Role == denoiser.RoleAttention || m.Role == denoiser.RoleTime
 }
 
 // checkTargets refuses a target that no module of the base answers to.
-func (s Spec) checkTargets(modules []unet.Module) error {
+func (s Spec) checkTargets(modules []denoiser.Module) error {
 	for _, t := range s.Targets {
 		pattern := strings.TrimPrefix(t, "!")
-		answers := func(m unet.Module) bool {
+		answers := func(m denoiser.Module) bool {
 			return matches(pattern, m) && (s.Kind == Full || adaptable(m))
 		}
 		if !slices.ContainsFunc(modules, answers) {

@@ -8,7 +8,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/testkit/unettest"
 	"github.com/dploda/dploda/model/adapter"
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // TestUpEndsTheBackwardPass compares with the same layers named by patterns, whose gradient is exact.
@@ -36,7 +36,7 @@ func TestUpEndsTheBackwardPass(t *testing.T) {
 		}
 		return p.Gradient(t, p.Run(t, batch, labels(0, 1, 3)), 1), backward
 	}
-	const class = unet.ClassEmbedding + ".weight"
+	const class = denoiser.ClassEmbedding + ".weight"
 	for _, downIgnoresClass := range []bool{false, true} {
 		for _, p := range base.Parameters() {
 			if downIgnoresClass && strings.HasSuffix(p.Name, "time_emb_proj.weight") && !strings.HasPrefix(p.Name, "up_blocks.") {

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // Images with a longer side than tileSide pixels are computed in overlapping tiles, so that
@@ -115,7 +115,7 @@ func (a *Autoencoder) newHalf(dev device.Device, threads int, latent device.Shap
 	for range streams {
 		h.streams <- nil
 	}
-	return h, unet.SetParams(h.exe, list, func(name string) []float32 { return a.tensors[name] })
+	return h, denoiser.SetParams(h.exe, list, func(name string) []float32 { return a.tensors[name] })
 }
 
 func (h *half) tile(e end) device.Shape {

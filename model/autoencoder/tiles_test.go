@@ -6,7 +6,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // TestTilesCoverEverySide: whatever the length, tiles are no larger than allowed and each place's
@@ -41,7 +41,7 @@ func inOnePiece(t *testing.T, a *Autoencoder, shape device.Shape, input []float3
 	must(t, err)
 	exe, err := choice.Current().Compile(list)
 	must(t, err)
-	must(t, unet.SetParams(exe, list, func(name string) []float32 { return a.tensors[name] }))
+	must(t, denoiser.SetParams(exe, list, func(name string) []float32 { return a.tensors[name] }))
 	s, err := exe.NewStream()
 	must(t, err)
 	must(t, s.SetInput(tileInput, 0, input))

@@ -21,8 +21,8 @@ import (
 	"github.com/dploda/dploda/internal/nn/encoder"
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/model/autoencoder"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/diffusion"
-	"github.com/dploda/dploda/model/unet"
 )
 
 // builtin holds the bases that are shipped inside the program, each made by
@@ -34,7 +34,7 @@ var builtin embed.FS
 // builtinPrefix marks a base by name instead of a folder.
 const builtinPrefix = "builtin:"
 
-// traitsFile lies beside a base's config.json and says what UNet2DModel's
+// traitsFile lies beside a base's config.json and says what the network's
 // config has no place for.
 const traitsFile = "dploda.json"
 
@@ -91,7 +91,7 @@ func (t Traits) PrivateRuns() []string {
 
 // Base is a public model, ready to be adapted.
 type Base struct {
-	*unet.Base
+	*denoiser.Base
 	Traits Traits
 	Hash   string // sha256 over config and weights
 	Source string // as the config names it
@@ -143,7 +143,7 @@ func baseFiles(source string) (fs.FS, location, error) {
 	if name, ok := strings.CutPrefix(source, builtinPrefix); ok {
 		files, err := fs.Sub(builtin, "builtin/"+name)
 		if err == nil {
-			_, err = fs.Stat(files, unet.ConfigFile)
+			_, err = fs.Stat(files, denoiser.ConfigFile)
 		}
 		if err != nil {
 			return nil, location{}, fmt.Errorf("there is no base %q: shipped are %s", source, strings.Join(Builtin(), ", "))
@@ -177,40 +177,40 @@ func Builtin() []string {
 	return names
 }
 
-// loadNetwork reads config and weights; a folder on disk through unet's own
+// loadNetwork reads config and weights; a folder on disk through denoiser's own
 // reader, an embedded one from its bytes.
-func loadNetwork(source string, files fs.FS, label string) (*unet.Base, error) {
+func loadNetwork(source string, files fs.FS, label string) (*denoiser.Base, error) {
 	if !IsBuiltin(source) {
-		return unet.LoadBase(label)
+		return denoiser.Load(label, ParseConfig)
 	}
-	config, err := fs.ReadFile(files, unet.ConfigFile)
+	config, err := fs.ReadFile(files, denoiser.ConfigFile)
 	if err != nil {
 		return nil, err
 	}
-	c, _, err := unet.ParseConfig(config)
+	c, _, err := ParseConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("%s/%s: %w", label, unet.ConfigFile, err)
+		return nil, fmt.Errorf("%s/%s: %w", label, denoiser.ConfigFile, err)
 	}
-	weights, err := fs.ReadFile(files, unet.WeightsFile)
+	weights, err := fs.ReadFile(files, denoiser.WeightsFile)
 	if err != nil {
 		return nil, err
 	}
 	tensors, _, err := safetensors.Decode(weights)
 	if err != nil {
-		return nil, fmt.Errorf("%s/%s: %w", label, unet.WeightsFile, err)
+		return nil, fmt.Errorf("%s/%s: %w", label, denoiser.WeightsFile, err)
 	}
-	return unet.FromTensors(c, tensors)
+	return denoiser.FromTensors(c, tensors)
 }
 
 // loadTraits reads dploda.json. A folder made elsewhere has none: then images
 // go in as they are, every class row is a class, and what the network predicts
 // on which schedule is what its scheduler's config says or, without one, what
 // diffusers' DDPM scheduler does by default.
-func loadTraits(files fs.FS, place location, network *unet.Base) (Traits, error) {
-	c := network.Config
+func loadTraits(files fs.FS, place location, network *denoiser.Base) (Traits, error) {
+	c := network.Layout()
 	t := Traits{
 		Format: 1, Unshuffle: 1, Prediction: diffusion.Epsilon, Schedule: diffusion.Linear, Timesteps: 1000,
-		Image:      [3]int{c.OutChannels, c.SampleHeight, c.SampleWidth},
+		Image:      [3]int{c.OutChannels, c.Height, c.Width},
 		PublicData: "images that the base does not name",
 	}
 	content, err := readTraits(files, place)
@@ -267,7 +267,7 @@ func (b *Base) check(label string) error {
 	if err := codec.Validate(); err != nil {
 		return fmt.Errorf("base %s: %w", label, err)
 	}
-	grid, c := codec.Grid(), b.Config
+	grid, c := codec.Grid(), b.Layout()
 	if channels := b.PrototypeChannels(); c.InChannels != c.OutChannels+channels {
 		return fmt.Errorf("base %s: in_channels is %d and out_channels %d: dploda takes networks that predict one value for each channel of the image (and, where their %s says that they have a prototype channel, take as many more as the image has)",
 			label, c.InChannels, c.OutChannels, traitsFile)
@@ -275,10 +275,10 @@ func (b *Base) check(label string) error {
 	if channels := codec.Image.C; channels != 1 && channels != 3 {
 		return fmt.Errorf("base %s: its images have %d channels: dploda takes networks on grey images (1 channel) and RGB ones (3); networks with 4 mostly work on a coder's latents: name their whole pipeline, with its vae/", label, channels)
 	}
-	if grid != (device.Shape{C: c.OutChannels, H: c.SampleHeight, W: c.SampleWidth}) {
-		return fmt.Errorf("base %s: %s's image and codec do not fit %s's channels and sample_size", label, traitsFile, unet.ConfigFile)
+	if grid != (device.Shape{C: c.OutChannels, H: c.Height, W: c.Width}) {
+		return fmt.Errorf("base %s: %s's image and codec do not fit %s's channels and sample_size", label, traitsFile, denoiser.ConfigFile)
 	}
-	if b.PrototypeChannel() && c.SampleHeight != c.SampleWidth {
+	if b.PrototypeChannel() && c.Height != c.Width {
 		return fmt.Errorf("base %s: prototypes need a square sample_size", label)
 	}
 	_, err := b.Traits.Tables()
@@ -291,7 +291,7 @@ func (b *Base) check(label string) error {
 // PublicClasses is the number of classes that the base itself was trained on,
 // 0 for an unconditional one.
 func (b *Base) PublicClasses() int {
-	n := b.Config.NumClassEmbeds
+	n := b.Layout().ClassRows
 	if n > 0 && b.Traits.NoLabelRow {
 		n--
 	}
@@ -304,7 +304,7 @@ func (b *Base) Codec() diffusion.Codec {
 	if b.Autoencoder != nil {
 		c.Latent, _ = b.Autoencoder.Config.Latent(c.Image) // UseAutoencoder has seen to it
 	} else if b.Base != nil {
-		c.Replicate = c.Image.C == 1 && !b.PrototypeChannel() && b.Config.OutChannels == 3*c.Factor*c.Factor
+		c.Replicate = c.Image.C == 1 && !b.PrototypeChannel() && b.Layout().OutChannels == 3*c.Factor*c.Factor
 	}
 	return c
 }
@@ -327,7 +327,7 @@ func (b *Base) Schedule() (*diffusion.Tables, [][]float32, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return tables, unet.TimeTable(b.Config, b.Traits.Timesteps), nil
+	return tables, b.Config.TimeTable(b.Traits.Timesteps), nil
 }
 
 // Tables are those of the noise schedule that the network was trained on.

@@ -9,6 +9,7 @@ import (
 	"testing/fstest"
 
 	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/unet"
 )
@@ -27,7 +28,7 @@ func smallBase(t testing.TB) string {
 		Format: 1, Image: [3]int{1, 8, 8}, Unshuffle: 1, PrototypeChannel: true, Prediction: diffusion.Velocity,
 		Schedule: diffusion.Cosine, Timesteps: 1000, NoLabelRow: true, PublicData: "noise",
 	}}
-	if b.Base, err = unet.NewBase(c, draws.New(draws.SeedKey(1, "small"))); err != nil {
+	if b.Base, err = denoiser.NewBase(c, draws.New(draws.SeedKey(1, "small"))); err != nil {
 		t.Fatal(err)
 	}
 	folder := filepath.Join(t.TempDir(), "base")
@@ -38,7 +39,7 @@ func smallBase(t testing.TB) string {
 }
 
 func TestTraitsOfAFolderMadeElsewhere(t *testing.T) {
-	network := &unet.Base{Config: unet.Config{OutChannels: 3, SampleHeight: 32, SampleWidth: 16}}
+	network := &denoiser.Base{Config: unet.Config{OutChannels: 3, SampleHeight: 32, SampleWidth: 16}}
 	place := location{network: "folder"}
 	got, err := loadTraits(fstest.MapFS{}, place, network)
 	if err != nil {
@@ -75,7 +76,7 @@ func TestABaseComesBackAsItWasSaved(t *testing.T) {
 	if err != nil || c.Hash != b.Hash || c.Traits != b.Traits {
 		t.Errorf("%+v came back as %+v (error %v)", b.Traits, c.Traits, err)
 	}
-	if !b.PrototypeChannel() || b.Config.InChannels != 2 || b.Traits.Image != [3]int{1, 8, 8} {
+	if !b.PrototypeChannel() || b.Layout().InChannels != 2 || b.Traits.Image != [3]int{1, 8, 8} {
 		t.Errorf("the base of 8x8 images with a prototype channel says %+v", b.Traits)
 	}
 }
@@ -87,7 +88,7 @@ func TestAHalfSavedBaseIsNone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range []string{traitsFile, unet.WeightsFile, unet.ConfigFile} {
+	for _, file := range []string{traitsFile, denoiser.WeightsFile, denoiser.ConfigFile} {
 		folder := t.TempDir()
 		blocked := filepath.Join(folder, file)
 		if err := os.Mkdir(blocked, 0o755); err != nil { // as a full disk would
@@ -118,7 +119,7 @@ func TestOnlyGreyAndRGB(t *testing.T) {
 			SampleHeight: 8, SampleWidth: 8, InChannels: channels, OutChannels: channels, DownBlockTypes: []string{"DownBlock2D"},
 			UpBlockTypes: []string{"UpBlock2D"}, BlockOutChannels: []int{4}, LayersPerBlock: 1, NormNumGroups: 2, NormEps: 1e-5,
 		}
-		network, err := unet.NewBase(c, draws.New(draws.SeedKey(1, "channels")))
+		network, err := denoiser.NewBase(c, draws.New(draws.SeedKey(1, "channels")))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // Every shipped base is listed, with the figures of its files. So is a published one, where it is at hand.
@@ -30,7 +30,7 @@ func TestCatalogueIsTrue(t *testing.T) {
 			t.Fatal(err)
 		}
 		b := device.NewBuilder()
-		net, err := unet.Build(b, base.Config, unet.Options{})
+		net, err := denoiser.Build(b, base.Config, denoiser.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}

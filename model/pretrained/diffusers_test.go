@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/internal/testkit/unettest"
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // TestAPipelineMadeElsewhere takes a folder that tools/golden_base.py made with
@@ -76,8 +76,8 @@ func agreesWithDiffusers(t *testing.T, folder, goldenFile string) {
 		t.Fatal(err)
 	}
 	golden := unettest.Read(t, goldenFile)
-	p := unettest.Compile(t, base.Config, device.NoGradient, func(b *device.Builder) (*unet.Net, error) {
-		return unet.Build(b, base.Config, unet.Options{})
+	p := unettest.Compile(t, base.Config, device.NoGradient, func(b *device.Builder) (*denoiser.Net, error) {
+		return denoiser.Build(b, base.Config, denoiser.Options{})
 	})
 	if err := base.SetParams(p.Exe, p.List); err != nil {
 		t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/diffusers"
 	"github.com/dploda/dploda/internal/system/disk"
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // filesOf are the files of which a base consists that is a folder: where they
@@ -23,8 +23,8 @@ func filesOf(source string) (map[string]string, error) {
 		return nil, err
 	}
 	files := map[string]string{
-		unet.ConfigFile:  filepath.Join(place.network, unet.ConfigFile),
-		unet.WeightsFile: diffusers.WeightsPath(place.network),
+		denoiser.ConfigFile:  filepath.Join(place.network, denoiser.ConfigFile),
+		denoiser.WeightsFile: diffusers.WeightsPath(place.network),
 	}
 	switch traits := filepath.Join(place.network, traitsFile); {
 	case disk.Exists(traits):
@@ -33,8 +33,8 @@ func filesOf(source string) (map[string]string, error) {
 		files[SchedulerFile] = place.scheduler
 	}
 	if place.coder != "" {
-		files[AutoencoderFolder+"/"+unet.ConfigFile] = filepath.Join(place.coder, unet.ConfigFile)
-		files[AutoencoderFolder+"/"+unet.WeightsFile] = diffusers.WeightsPath(place.coder)
+		files[AutoencoderFolder+"/"+denoiser.ConfigFile] = filepath.Join(place.coder, denoiser.ConfigFile)
+		files[AutoencoderFolder+"/"+denoiser.WeightsFile] = diffusers.WeightsPath(place.coder)
 	}
 	for _, name := range []string{EncoderFile, ImagesFile} {
 		if disk.Exists(place.network, name) {
@@ -58,7 +58,7 @@ func Open(source, config string) (*bases.Source, error) {
 	}
 	merged := map[string][]byte{}
 	for name, path := range files {
-		if filepath.Base(name) == unet.WeightsFile {
+		if filepath.Base(name) == denoiser.WeightsFile {
 			path = safetensors.Locate(path)
 		}
 		if safetensors.IsIndex(path) {

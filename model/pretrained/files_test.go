@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/format/bases"
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // TestBaseFiles: the files of every kind of folder make the same base when they
@@ -26,7 +26,7 @@ func TestBaseFiles(t *testing.T) {
 		}
 	}
 	for _, folder := range []string{"alone", "pipe/unet", "old"} {
-		for _, name := range []string{unet.ConfigFile, unet.WeightsFile} {
+		for _, name := range []string{denoiser.ConfigFile, denoiser.WeightsFile} {
 			content, err := os.ReadFile(filepath.Join("..", "unet", "testdata", "ddpm", name))
 			if err != nil {
 				t.Fatal(err)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/model/autoencoder"
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // AutoencoderFolder lies in the folder of a base that dploda saves, if its network works on latents.
@@ -38,7 +38,7 @@ func (b *Base) loadAutoencoder(place location) error {
 		return nil
 	case place.coder == "":
 		return fmt.Errorf("base %s works on an autoencoder's latents, and %s is missing: copy the base's whole folder",
-			b.Source, filepath.Join(place.network, AutoencoderFolder, unet.ConfigFile))
+			b.Source, filepath.Join(place.network, AutoencoderFolder, denoiser.ConfigFile))
 	}
 	a, err := autoencoder.Load(place.coder)
 	if err != nil {
@@ -46,15 +46,15 @@ func (b *Base) loadAutoencoder(place location) error {
 	}
 	if !place.traits {
 		f := a.Config.Factor()
-		b.Traits.Image = [3]int{a.Config.ImageChannels, f * b.Config.SampleHeight, f * b.Config.SampleWidth}
+		b.Traits.Image = [3]int{a.Config.ImageChannels, f * b.Layout().Height, f * b.Layout().Width}
 	} else if a.Hash != named {
 		return fmt.Errorf("%s is not the autoencoder on whose latents base %s was trained (sha256 %.12s…): bring that one back", place.coder, b.Source, named)
 	}
 	if err := b.UseAutoencoder(a); err != nil {
 		return fmt.Errorf("base %s: %w", b.Source, err)
 	}
-	if latent := b.Codec().Latent; !place.traits && latent.C != b.Config.OutChannels {
-		return fmt.Errorf("base %s: its network predicts %d channels, and the latents of %s have %d: they do not belong together", b.Source, b.Config.OutChannels, place.coder, latent.C)
+	if latent := b.Codec().Latent; !place.traits && latent.C != b.Layout().OutChannels {
+		return fmt.Errorf("base %s: its network predicts %d channels, and the latents of %s have %d: they do not belong together", b.Source, b.Layout().OutChannels, place.coder, latent.C)
 	}
 	return nil
 }

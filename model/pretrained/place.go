@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/system/disk"
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // PipelineIndex names the parts of a diffusers pipeline, which lie in its folder.
@@ -42,11 +42,11 @@ type location struct {
 // says more of it.
 func locate(source string) (location, error) {
 	l := location{network: source}
-	if !disk.Exists(source, unet.ConfigFile) {
+	if !disk.Exists(source, denoiser.ConfigFile) {
 		if !IsFolder(source) {
-			_, err := os.Stat(filepath.Join(source, unet.ConfigFile))
+			_, err := os.Stat(filepath.Join(source, denoiser.ConfigFile))
 			return location{}, fmt.Errorf("base %s: %w; a base is a UNet2DModel folder with config.json and %s, a diffusers pipeline's folder with such a unet/, or one of %s",
-				source, err, unet.WeightsFile, strings.Join(Builtin(), ", "))
+				source, err, denoiser.WeightsFile, strings.Join(Builtin(), ", "))
 		}
 		l.network = filepath.Join(source, pipelineNetwork)
 	}
@@ -85,8 +85,8 @@ func (l location) inUsualPlace() bool {
 
 // IsFolder says whether a folder has the files of a base, or of a pipeline around one.
 func IsFolder(folder string) bool {
-	return disk.Exists(folder, unet.ConfigFile) ||
-		disk.Exists(folder, PipelineIndex) && disk.Exists(folder, pipelineNetwork, unet.ConfigFile)
+	return disk.Exists(folder, denoiser.ConfigFile) ||
+		disk.Exists(folder, PipelineIndex) && disk.Exists(folder, pipelineNetwork, denoiser.ConfigFile)
 }
 
 // pipelineOf is the nearest pipeline's folder around a network's, or "". diffusers'
@@ -124,7 +124,7 @@ func hasParts(folder string) bool {
 // partOf is the first of a folder's sub-folders of these names that holds a network, or "".
 func partOf(folder string, names []string) string {
 	for _, name := range names {
-		if disk.Exists(folder, name, unet.ConfigFile) {
+		if disk.Exists(folder, name, denoiser.ConfigFile) {
 			return filepath.Join(folder, name)
 		}
 	}
@@ -149,7 +149,7 @@ func coderOf(folder string) (string, error) {
 		if !slices.Contains(coders, name) && !isCoder(parts[name]) {
 			continue
 		}
-		if !filepath.IsLocal(name) || !disk.Exists(folder, name, unet.ConfigFile) {
+		if !filepath.IsLocal(name) || !disk.Exists(folder, name, denoiser.ConfigFile) {
 			return "", fmt.Errorf("%s names a %q, on whose latents the network works, and its folder is missing: copy the whole pipeline", path, name)
 		}
 		return filepath.Join(folder, name), nil

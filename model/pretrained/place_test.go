@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/diffusion"
-	"github.com/dploda/dploda/model/unet"
 )
 
 // A network is found in its own folder, in a pipeline's, and inside one, and
@@ -24,7 +24,7 @@ func TestWhereABaseLies(t *testing.T) {
 		}
 	}
 	network := func(folder string) {
-		for _, name := range []string{unet.ConfigFile, unet.WeightsFile} {
+		for _, name := range []string{denoiser.ConfigFile, denoiser.WeightsFile} {
 			content, err := os.ReadFile(filepath.Join("..", "unet", "testdata", "ddpm", name))
 			if err != nil {
 				t.Fatal(err)
@@ -70,7 +70,7 @@ func TestWhereABaseLies(t *testing.T) {
 	write("two/train_scheduler/scheduler_config.json", ddpmScheduler)
 	write("two/val_scheduler/scheduler_config.json", `{}`)
 	network("accelerate")
-	if err := os.Rename(filepath.Join(root, "accelerate", unet.WeightsFile), filepath.Join(root, "accelerate", "model.safetensors")); err != nil {
+	if err := os.Rename(filepath.Join(root, "accelerate", denoiser.WeightsFile), filepath.Join(root, "accelerate", "model.safetensors")); err != nil {
 		t.Fatal(err)
 	}
 	network("ve/unet")
@@ -145,7 +145,7 @@ func TestUsualSchedulerChangesNoBase(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, name := range []string{unet.ConfigFile, unet.WeightsFile} {
+	for _, name := range []string{denoiser.ConfigFile, denoiser.WeightsFile} {
 		content, err := os.ReadFile(filepath.Join("..", "unet", "testdata", "ddpm", name))
 		if err == nil {
 			err = os.WriteFile(filepath.Join(folder, name), content, 0o644)

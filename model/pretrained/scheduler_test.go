@@ -3,6 +3,7 @@ package pretrained
 import (
 	"testing"
 
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/unet"
 )
@@ -90,7 +91,7 @@ func TestPublicClassesOfABase(t *testing.T) {
 		noLabel bool
 		want    int
 	}{{0, false, 0}, {0, true, 0}, {11, true, 10}, {10, false, 10}, {1, false, 1}} {
-		b := &Base{Base: &unet.Base{Config: unet.Config{NumClassEmbeds: c.rows}}, Traits: Traits{NoLabelRow: c.noLabel}}
+		b := &Base{Base: &denoiser.Base{Config: unet.Config{NumClassEmbeds: c.rows}}, Traits: Traits{NoLabelRow: c.noLabel}}
 		if got := b.PublicClasses(); got != c.want {
 			t.Errorf("%d rows, no-label row %v: %d classes, want %d", c.rows, c.noLabel, got, c.want)
 		}

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/unet"
 )
 
@@ -28,8 +29,8 @@ func (b *Base) BeginFrom(other *Base) error {
 	for _, p := range b.Parameters() {
 		from, to := other.Tensor(p.Name), b.Tensor(p.Name)
 		switch {
-		case p.Module.Role == unet.RoleClass:
-			repeat(to, other.noLabel())
+		case p.Module.Role == denoiser.RoleClass:
+			repeat(to, other.noLabel(p.Dims[1]))
 			if b.PublicClasses() == other.PublicClasses() {
 				copy(to, from)
 			}
@@ -45,9 +46,9 @@ func (b *Base) BeginFrom(other *Base) error {
 // noLabel is what the base adds to the time embedding of an image without a
 // label: nothing, if it knows no classes; the mean class, if it knows nothing
 // else.
-func (b *Base) noLabel() []float32 {
-	rows, width := b.Config.NumClassEmbeds, b.Config.TimeDim()
-	table, row := b.Tensor(unet.ClassEmbedding+".weight"), make([]float32, width)
+func (b *Base) noLabel(width int) []float32 {
+	rows := b.Layout().ClassRows
+	table, row := b.Tensor(denoiser.ClassEmbedding+".weight"), make([]float32, width)
 	if b.Traits.NoLabelRow && rows > 0 {
 		copy(row, table[(rows-1)*width:])
 		return row
@@ -132,7 +133,11 @@ func differs(key string, their, ours any) error {
 
 // networkKeys are a config.json's keys that decide what a weight means, null
 // where they say what null stands for.
-func networkKeys(c unet.Config) (map[string]any, error) {
+func networkKeys(config denoiser.Config) (map[string]any, error) {
+	c, ok := config.(unet.Config)
+	if !ok {
+		return nil, fmt.Errorf("it is a %s, and pre-training trains a %s only", config.Layout().Class, unet.Class)
+	}
 	if c.TimeEmbeddingDim == 4*c.BlockOutChannels[0] {
 		c.TimeEmbeddingDim = 0
 	}

@@ -3,6 +3,7 @@ package pretrained
 import (
 	"testing"
 
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/unet"
 )
 
@@ -13,12 +14,12 @@ func TestNoLabelOfABaseMadeElsewhere(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.Traits.NoLabelRow = false
-	table, width := b.Tensor(unet.ClassEmbedding+".weight"), b.Config.TimeDim()
+	table, width := b.Tensor(denoiser.ClassEmbedding+".weight"), b.Config.(unet.Config).TimeDim()
 	var want float32
 	for i := 0; i < len(table); i += width {
 		want += table[i] / 4
 	}
-	if got := b.noLabel()[0]; got != want {
+	if got := b.noLabel(width)[0]; got != want {
 		t.Errorf("the mean row begins with %v, want %v", got, want)
 	}
 }

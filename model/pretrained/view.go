@@ -54,4 +54,4 @@ func (b *Base) Resizable() bool {
 }
 
 // SideMultiple divides every height and width that the network can take.
-func (b *Base) SideMultiple() int { return b.Traits.Unshuffle << (len(b.Config.BlockOutChannels) - 1) }
+func (b *Base) SideMultiple() int { return b.Traits.Unshuffle * b.Layout().SideMultiple }

@@ -22,7 +22,7 @@ func TestABaseForOtherImages(t *testing.T) {
 	if hash, err := view.Base.Hash(); hash != base.Hash || err != nil {
 		t.Errorf("an adapter would name the base %s (%v), whose files have %s", hash, err, base.Hash)
 	}
-	if base.Config.SampleWidth != 32 || base.Codec().Replicate {
+	if base.Layout().Width != 32 || base.Codec().Replicate {
 		t.Error("the base itself has changed")
 	}
 	if _, err := base.For([]int{3, 30, 32}); err == nil || !strings.Contains(err.Error(), "multiples of 4") {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/unet"
 )
 
@@ -21,7 +22,7 @@ func TestSaveAndLoad(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, name := range []string{unet.ConfigFile, unet.WeightsFile} {
+	for _, name := range []string{denoiser.ConfigFile, denoiser.WeightsFile} {
 		if a, b := read(t, one, name), read(t, two, name); a != b {
 			t.Errorf("%s has other bytes the second time", name)
 		}
@@ -44,7 +45,7 @@ func read(t *testing.T, folder, name string) string {
 	return string(content)
 }
 
-func hash(t *testing.T, b *unet.Base) string {
+func hash(t *testing.T, b *denoiser.Base) string {
 	t.Helper()
 	h, err := b.Hash()
 	if err != nil {
@@ -65,7 +66,9 @@ func TestHashSeesWeightsAndConfig(t *testing.T) {
 		t.Error("another weight has the same hash")
 	}
 	base, _ = load(t, "plain")
-	base.Config.NormEps = 2e-5
+	c := base.Config.(unet.Config)
+	c.NormEps = 2e-5
+	base.Config = c
 	if hash(t, base) == before {
 		t.Error("another config has the same hash")
 	}
@@ -74,7 +77,7 @@ func TestHashSeesWeightsAndConfig(t *testing.T) {
 // TestMisfits gives FromTensors tensors that are not the config's.
 func TestMisfits(t *testing.T) {
 	base, _ := load(t, "plain")
-	weights := filepath.Join("testdata", "plain", unet.WeightsFile)
+	weights := filepath.Join("testdata", "plain", denoiser.WeightsFile)
 	for _, c := range []struct {
 		name   string
 		change func([]safetensors.Tensor) []safetensors.Tensor
@@ -100,7 +103,7 @@ func TestMisfits(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = unet.FromTensors(base.Config, c.change(tensors))
+		_, err = denoiser.FromTensors(base.Config, c.change(tensors))
 		if err == nil || err.Error() != c.want {
 			t.Errorf("%s: %v\nwant %s", c.name, err, c.want)
 		}
@@ -115,7 +118,7 @@ func find(tensors []safetensors.Tensor, name string) int {
 // with the 1x1 convolutions that some checkpoints have in their place.
 func TestOldNames(t *testing.T) {
 	base, _ := load(t, "plain")
-	tensors, _, err := safetensors.Read(filepath.Join("testdata", "plain", unet.WeightsFile))
+	tensors, _, err := safetensors.Read(filepath.Join("testdata", "plain", denoiser.WeightsFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -130,7 +133,7 @@ func TestOldNames(t *testing.T) {
 			}
 		}
 	}
-	again, err := unet.FromTensors(base.Config, tensors)
+	again, err := denoiser.FromTensors(base.Config, tensors)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -150,14 +153,14 @@ func TestWrappedNetworks(t *testing.T) {
 			return strings.NewReplacer("resnets.0.", "resnets.0._orig_mod.", "mid_block.", "mid_block._fsdp_wrapped_module.").Replace(name)
 		},
 	} {
-		tensors, _, err := safetensors.Read(filepath.Join("testdata", "plain", unet.WeightsFile))
+		tensors, _, err := safetensors.Read(filepath.Join("testdata", "plain", denoiser.WeightsFile))
 		if err != nil {
 			t.Fatal(err)
 		}
 		for i := range tensors {
 			tensors[i].Name = wrap(tensors[i].Name)
 		}
-		if again, err := unet.FromTensors(base.Config, tensors); err != nil || hash(t, again) != hash(t, base) {
+		if again, err := denoiser.FromTensors(base.Config, tensors); err != nil || hash(t, again) != hash(t, base) {
 			t.Errorf("%s: another base, or none: %v", wrap("conv_in.weight"), err)
 		}
 	}
@@ -177,15 +180,15 @@ func TestLoadBaseErrors(t *testing.T) {
 		spoil func(folder string) error
 		want  string
 	}{
-		{"no config", func(f string) error { return os.Remove(filepath.Join(f, unet.ConfigFile)) }, "config.json: no such file"},
-		{"huge config", func(f string) error { return os.Truncate(filepath.Join(f, unet.ConfigFile), 1<<30) }, "is no regular file of at most 1048576 bytes"},
-		{"bad config", func(f string) error { return os.WriteFile(filepath.Join(f, unet.ConfigFile), []byte("{}"), 0o644) }, "config.json: sample_size is missing"},
-		{"no weights", func(f string) error { return os.Remove(filepath.Join(f, unet.WeightsFile)) }, "save a .bin checkpoint again with safe_serialization=True"},
+		{"no config", func(f string) error { return os.Remove(filepath.Join(f, denoiser.ConfigFile)) }, "config.json: no such file"},
+		{"huge config", func(f string) error { return os.Truncate(filepath.Join(f, denoiser.ConfigFile), 1<<30) }, "is no regular file of at most 1048576 bytes"},
+		{"bad config", func(f string) error { return os.WriteFile(filepath.Join(f, denoiser.ConfigFile), []byte("{}"), 0o644) }, "config.json: sample_size is missing"},
+		{"no weights", func(f string) error { return os.Remove(filepath.Join(f, denoiser.WeightsFile)) }, "save a .bin checkpoint again with safe_serialization=True"},
 		{"variant", func(f string) error {
-			return os.Rename(filepath.Join(f, unet.WeightsFile), filepath.Join(f, "diffusion_pytorch_model.non_ema.safetensors"))
+			return os.Rename(filepath.Join(f, denoiser.WeightsFile), filepath.Join(f, "diffusion_pytorch_model.non_ema.safetensors"))
 		}, "there is diffusion_pytorch_model.non_ema.safetensors: load that variant"},
 		{"not finite", func(f string) error {
-			path := filepath.Join(f, unet.WeightsFile)
+			path := filepath.Join(f, denoiser.WeightsFile)
 			tensors, _, err := safetensors.Read(path)
 			if err != nil {
 				return err
@@ -193,7 +196,7 @@ func TestLoadBaseErrors(t *testing.T) {
 			tensors[1].Data[0] = float32(math.NaN())
 			return safetensors.Write(path, tensors, nil)
 		}, "holds values that are not finite numbers: the file is damaged"},
-		{"truncated", func(f string) error { return os.Truncate(filepath.Join(f, unet.WeightsFile), 9000) }, "truncated"},
+		{"truncated", func(f string) error { return os.Truncate(filepath.Join(f, denoiser.WeightsFile), 9000) }, "truncated"},
 	} {
 		folder := whole(t)
 		if err := c.spoil(folder); err != nil {
@@ -214,8 +217,8 @@ func TestStart(t *testing.T) {
 		BlockOutChannels: []int{32, 64}, LayersPerBlock: 1, DownsamplePadding: 1,
 		AddAttention: true, NormNumGroups: 8, NormEps: 1e-5, NumClassEmbeds: 100,
 	}
-	fresh := func(seed uint64) *unet.Base {
-		b, err := unet.NewBase(c, draws.New(draws.SeedKey(seed, "base")))
+	fresh := func(seed uint64) *denoiser.Base {
+		b, err := denoiser.NewBase(c, draws.New(draws.SeedKey(seed, "base")))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -225,7 +228,7 @@ func TestStart(t *testing.T) {
 	for _, p := range base.Parameters() {
 		values := base.Tensor(p.Name)
 		switch p.Module.Role {
-		case unet.RoleNorm:
+		case denoiser.RoleNorm:
 			want := float32(0)
 			if strings.HasSuffix(p.Name, ".weight") {
 				want = 1
@@ -233,7 +236,7 @@ func TestStart(t *testing.T) {
 			if slices.Min(values) != want || slices.Max(values) != want {
 				t.Errorf("%s does not start at %g", p.Name, want)
 			}
-		case unet.RoleClass:
+		case denoiser.RoleClass:
 			checkVariance(t, p.Name, values, 1)
 		default:
 			// Uniform within 1/√fan_in has the variance 1/(3 fan_in).

@@ -2,6 +2,9 @@ package unet
 
 import (
 	"fmt"
+
+	"github.com/dploda/dploda/model/denoiser"
+	"github.com/dploda/dploda/model/internal/blocks"
 )
 
 // Config is the subset of UNet2DModel's config.json that DDPM-style models
@@ -59,21 +62,12 @@ func (c Config) TimeDim() int {
 	return 4 * c.BlockOutChannels[0]
 }
 
-// heads is the number of attention heads over channels.
-func (c Config) heads(channels int) int {
-	if c.AttentionHeadDim == 0 {
-		return 1
-	}
-	return channels / c.AttentionHeadDim
-}
-
 // Limits keep a hostile or mistyped config from asking for absurd memory.
 const (
 	maxLevels   = 12
 	maxSide     = 1 << 13
 	maxChannels = 1 << 14
 	maxLayers   = 64
-	maxRows     = 1 << 20
 )
 
 // Validate checks that the config describes a U-Net that can be built. Its
@@ -103,8 +97,8 @@ func (c Config) checkRanges() error {
 		{"norm_num_groups", c.NormNumGroups, 1, maxChannels},
 		{"attn_norm_num_groups", c.AttnNormNumGroups, 0, maxChannels},
 		{"time_embedding_dim", c.TimeEmbeddingDim, 0, 4 * maxChannels},
-		{"num_class_embeds", c.NumClassEmbeds, 0, maxRows},
-		{"num_train_timesteps", c.NumTrainTimesteps, 0, maxTimesteps},
+		{"num_class_embeds", c.NumClassEmbeds, 0, denoiser.MaxClassRows},
+		{"num_train_timesteps", c.NumTrainTimesteps, 0, blocks.MaxTimesteps},
 	} {
 		if r.value < r.least || r.value > r.max {
 			return fmt.Errorf("%s is %d; dploda supports %d to %d", r.key, r.value, r.least, r.max)

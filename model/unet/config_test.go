@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // ddpmCIFAR10 is the config.json of google/ddpm-cifar10-32, the original
@@ -51,7 +53,7 @@ func TestParsePublicConfig(t *testing.T) {
 	if !reflect.DeepEqual(c, want) {
 		t.Errorf("got %+v\nwant %+v", c, want)
 	}
-	params, err := c.Parameters()
+	params, err := denoiser.Parameters(c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +68,7 @@ func TestParsePublicConfig(t *testing.T) {
 
 func TestConfigRoundTrip(t *testing.T) {
 	for _, variant := range []string{"plain", "ddpm", "prototype", "levels"} {
-		content, err := os.ReadFile(filepath.Join("testdata", variant, ConfigFile))
+		content, err := os.ReadFile(filepath.Join("testdata", variant, denoiser.ConfigFile))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -232,7 +234,7 @@ func FuzzParseConfig(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if _, err := c.Parameters(); err != nil {
+		if _, err := denoiser.Parameters(c); err != nil {
 			t.Fatalf("an accepted config cannot be built: %v", err)
 		}
 		written, err := json.Marshal(c)

@@ -7,6 +7,7 @@ import (
 	"gorgonia.org/tensor"
 
 	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // TestDenseIsTheBase: what is written to a tensor is the base's weight, and a base made of all
@@ -17,7 +18,7 @@ func TestDenseIsTheBase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := NewBase(c, draws.New(draws.SeedKey(1, "dense")))
+	b, err := denoiser.NewBase(c, draws.New(draws.SeedKey(1, "dense")))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/testkit/unettest"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/unet"
 )
 
@@ -15,13 +16,13 @@ import (
 var variants = []string{"plain", "ddpm", "prototype", "levels"}
 
 // load reads a variant's base and golden file.
-func load(t testing.TB, variant string) (*unet.Base, unettest.Golden) {
+func load(t testing.TB, variant string) (*denoiser.Base, unettest.Golden) {
 	t.Helper()
 	folder := filepath.Join("testdata", variant)
 	return loadFolder(t, folder), unettest.Read(t, filepath.Join(folder, "golden.safetensors"))
 }
 
-func loadFolder(t testing.TB, folder string) *unet.Base {
+func loadFolder(t testing.TB, folder string) *denoiser.Base {
 	t.Helper()
 	base, err := unet.LoadBase(folder)
 	if err != nil {
@@ -30,12 +31,12 @@ func loadFolder(t testing.TB, folder string) *unet.Base {
 	return base
 }
 
-func everything(unet.Module) bool { return true }
+func everything(denoiser.Module) bool { return true }
 
-func compile(t testing.TB, base *unet.Base, mode device.GradMode) *unettest.Program {
+func compile(t testing.TB, base *denoiser.Base, mode device.GradMode) *unettest.Program {
 	t.Helper()
-	p := unettest.Compile(t, base.Config, mode, func(b *device.Builder) (*unet.Net, error) {
-		return unet.Build(b, base.Config, unet.Options{Trainable: everything})
+	p := unettest.Compile(t, base.Config, mode, func(b *device.Builder) (*denoiser.Net, error) {
+		return denoiser.Build(b, base.Config, denoiser.Options{Trainable: everything})
 	})
 	if err := base.SetParams(p.Exe, p.List); err != nil {
 		t.Fatal(err)
@@ -90,7 +91,7 @@ func TestPerExampleGradientAgreesWithTorch(t *testing.T) {
 func TestTimeTableAgreesWithDiffusers(t *testing.T) {
 	for _, variant := range variants {
 		base, golden := load(t, variant)
-		table := unet.TimeTable(base.Config, 1000)
+		table := base.Config.TimeTable(1000)
 		for n, step := range golden["time.steps"].Data {
 			got, want := table[int(step)], golden.Example(t, "time.rows", n)
 			for i := range want {
@@ -107,7 +108,7 @@ func TestTimeTableAgreesWithDiffusers(t *testing.T) {
 func TestFlatOrder(t *testing.T) {
 	base, _ := load(t, "ddpm")
 	b := device.NewBuilder()
-	if _, err := unet.Build(b, base.Config, unet.Options{Trainable: everything}); err != nil {
+	if _, err := denoiser.Build(b, base.Config, denoiser.Options{Trainable: everything}); err != nil {
 		t.Fatal(err)
 	}
 	list, err := b.Forward()
@@ -140,14 +141,14 @@ func TestFlatOrder(t *testing.T) {
 func TestFreshClassEmbeddingTakesThePlaceOfTheBases(t *testing.T) {
 	base, _ := load(t, "plain")
 	b := device.NewBuilder()
-	if _, err := unet.Build(b, base.Config, unet.Options{ClassRows: 8}); err != nil {
+	if _, err := denoiser.Build(b, base.Config, denoiser.Options{ClassRows: 8}); err != nil {
 		t.Fatal(err)
 	}
 	list, err := b.Forward()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := 8 * base.Config.TimeDim(); list.Trainable() != want {
+	if want := 8 * base.Config.(unet.Config).TimeDim(); list.Trainable() != want {
 		t.Errorf("%d trainable coordinates, want the class embedding's %d", list.Trainable(), want)
 	}
 	if err := base.SetParams(anyParam{}, list); err == nil {

@@ -1,145 +1,84 @@
 // Package unet is diffusers' UNet2DModel: the denoising network of DDPM (Ho et
 // al. 2020, arXiv 2006.11239) with residual blocks, attention and a class
-// embedding, as a static op list. Config, parameter names and folder layout are
+// embedding, as a family of package denoiser. Config, parameter names and folder layout are
 // diffusers' own, so that a public checkpoint loads here and what dploda writes
 // loads in Python.
-//
-// What takes an op list or an executable is dploda's own: other programs draw with package
-// sampling.
 package unet
 
 import (
-	"fmt"
+	"cmp"
+
+	"gorgonia.org/tensor"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/model/denoiser"
+	"github.com/dploda/dploda/model/internal/blocks"
 )
 
-// The names of the network's inputs and output in its op list.
-const (
-	InputSample = "sample" // {InChannels, SampleHeight, SampleWidth}
-	InputTime   = "time"   // {BlockOutChannels[0], 1, 1}, a row of TimeTable
-	InputClass  = "class"  // an index; absent in an unconditional network
-)
+// Class is the network's name in diffusers.
+const Class = "UNet2DModel"
 
-// Role says what a module is for.
-type Role int
+// Base is a network with its weights.
+type Base = denoiser.Base
 
-const (
-	RoleConv      Role = iota // a convolution
-	RoleAttention             // a linear layer of attention
-	RoleTime                  // a linear layer of the time embedding, or its projection in a residual block
-	RoleNorm                  // a group norm
-	RoleClass                 // the class embedding
-)
+// LoadBase reads a diffusers UNet2DModel folder, as denoiser.Load does.
+func LoadBase(folder string) (*Base, error) { return denoiser.Load(folder, Parse) }
 
-// A Module is a layer with weights, under its name in diffusers.
-type Module struct {
-	Name    string
-	Role    Role
-	In, Out int         // channels; rows and width of an embedding
-	Kernel  int         // side of a convolution's kernel, 1 elsewhere
-	Conv    device.Conv // of a convolution
+// FromDense returns the base of a config and its weights by name, as denoiser.FromDense does.
+func FromDense(c denoiser.Config, weights map[string]*tensor.Dense) (*Base, error) {
+	return denoiser.FromDense(c, weights)
 }
 
-// Parameters lists a module's tensors in diffusers' names and PyTorch's
-// dimensions.
-func (m Module) Parameters() []Parameter {
-	weight := Parameter{Name: m.Name + ".weight", Module: m}
-	bias := Parameter{Name: m.Name + ".bias", Dims: []int{m.Out}, Module: m}
-	switch m.Role {
-	case RoleConv:
-		weight.Dims = []int{m.Out, m.In, m.Kernel, m.Kernel}
-	case RoleNorm:
-		weight.Dims = []int{m.Out}
-	case RoleClass:
-		weight.Dims = []int{m.In, m.Out}
-		return []Parameter{weight}
-	default:
-		weight.Dims = []int{m.Out, m.In}
+// Parse is ParseConfig as a denoiser.Parser.
+func Parse(content []byte) (denoiser.Config, []string, error) { return ParseConfig(content) }
+
+// Layout implements denoiser.Config.
+func (c Config) Layout() denoiser.Layout {
+	return denoiser.Layout{
+		Library: "diffusers", Class: Class, Height: c.SampleHeight, Width: c.SampleWidth, InChannels: c.InChannels, OutChannels: c.OutChannels,
+		SideMultiple: 1 << max(0, len(c.BlockOutChannels)-1), ClassRows: c.NumClassEmbeds, Levels: c.BlockOutChannels,
 	}
-	return []Parameter{weight, bias}
 }
 
-// A Parameter is one tensor of the network.
-type Parameter struct {
-	Name   string
-	Dims   []int
-	Module Module
-}
-
-// Len is the number of elements.
-func (p Parameter) Len() int { return device.Param{Dims: p.Dims}.Len() }
-
-// Options say what is trained and what is attached to the network.
-type Options struct {
-	// Trainable says which modules' own tensors are trained; nil: none.
-	Trainable func(Module) bool
-	// Adapt is given every convolution and linear layer with its input x and
-	// output y and returns what takes y's place; nil: nothing is attached.
-	Adapt func(b *device.Builder, m Module, x, y device.Value) device.Value
-	// ClassRows > 0 puts a fresh trainable class embedding of that many rows
-	// in the place of the config's own.
-	ClassRows int
-	// TruncateClassGradient takes the class embedding's gradient only through the residual blocks from
-	// the first trained or adapted layer on, so that the backward pass ends there. All blocks still use it.
-	TruncateClassGradient bool
-	// ClassGradientScale, unless 0, multiplies the class embedding's gradient. The prediction stays.
-	ClassGradientScale float32
-}
-
-// Net is a network in a Builder.
-type Net struct {
-	Prediction  device.Value // {OutChannels, SampleHeight, SampleWidth}
-	Class       device.Index // if Conditional
-	Conditional bool
-	Modules     []Module // in the order of their declaration, without what Adapt attached
-}
-
-// Parameters lists the tensors of the network itself in the order of their
-// declaration, which with everything trainable is that of the flat vector.
-func (n *Net) Parameters() []Parameter {
-	var all []Parameter
-	for _, m := range n.Modules {
-		all = append(all, m.Parameters()...)
+// Forward implements denoiser.Config.
+func (c Config) Forward(g *denoiser.Graph) device.Value {
+	u := blocks.UNet{
+		Sample: device.Shape{C: c.InChannels, H: c.SampleHeight, W: c.SampleWidth}, OutChannels: c.OutChannels,
+		Groups: c.NormNumGroups, Eps: c.NormEps, DownsamplePadding: c.DownsamplePadding,
 	}
-	return all
+	attention := blocks.SelfAttention{HeadDim: c.AttentionHeadDim, Groups: c.NormNumGroups, Eps: c.NormEps}
+	for i, channels := range c.BlockOutChannels {
+		level := blocks.Level{Channels: channels, Layers: c.LayersPerBlock}
+		if c.DownBlockTypes[i] == "AttnDownBlock2D" {
+			level.Down = attention.Forward
+		}
+		if c.UpBlockTypes[len(c.UpBlockTypes)-1-i] == "AttnUpBlock2D" {
+			level.Up = attention.Forward
+		}
+		u.Levels = append(u.Levels, level)
+	}
+	if c.AddAttention {
+		attention.Groups = cmp.Or(c.AttnNormNumGroups, c.NormNumGroups)
+		u.Middle = attention.Forward
+	}
+	return u.Forward(g, g.AddClass(c.time().Forward(g), c.NumClassEmbeds))
 }
 
-// Build records the network's forward pass in b. Its inputs are InputSample,
-// InputTime and, where it is conditional, InputClass.
-func Build(b *device.Builder, c Config, opts Options) (*Net, error) {
-	if err := c.Validate(); err != nil {
-		return nil, err
-	}
-	if opts.ClassRows < 0 || opts.ClassRows > maxRows {
-		return nil, fmt.Errorf("a class embedding of %d rows is outside 1 to %d", opts.ClassRows, maxRows)
-	}
-	g := &graph{b: b, config: c, opts: opts, net: &Net{}}
-	g.embed()
-	x := b.Input(InputSample, device.Shape{C: c.InChannels, H: c.SampleHeight, W: c.SampleWidth})
-	x = g.conv("conv_in", x, c.BlockOutChannels[0], 3, device.Pad(1))
-	x, skips := g.down(x)
-	x = g.middle(x)
-	x = g.up(x, skips)
-	x = g.norm("conv_norm_out", x, c.NormNumGroups, true)
-	g.net.Prediction = g.conv("conv_out", x, c.OutChannels, 3, device.Pad(1))
-	return g.net, nil
+// TimeTable implements denoiser.Config.
+func (c Config) TimeTable(timesteps int) [][]float32 { return c.time().Table(timesteps) }
+
+func (c Config) time() blocks.Time {
+	return blocks.Time{Sinusoids: c.BlockOutChannels[0], Width: c.TimeDim(), FreqShift: c.FreqShift, CosinesFirst: c.FlipSinToCos}
 }
 
-// Parameters lists the tensors of a config's base model.
-func (c Config) Parameters() ([]Parameter, error) {
-	net, err := Build(device.NewBuilder(), c, Options{})
-	if err != nil {
-		return nil, err
-	}
-	return net.Parameters(), nil
+// Resized implements denoiser.Config.
+func (c Config) Resized(height, width int) denoiser.Config {
+	c.SampleHeight, c.SampleWidth = height, width
+	return c
 }
 
-// Modules lists the layers of a config's base model.
-func (c Config) Modules() ([]Module, error) {
-	net, err := Build(device.NewBuilder(), c, Options{})
-	if err != nil {
-		return nil, err
-	}
-	return net.Modules, nil
+// WithClasses implements denoiser.Config.
+func (c Config) WithClasses(rows int) denoiser.Config {
+	c.NumClassEmbeds = rows
+	return c
 }

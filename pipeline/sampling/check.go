@@ -10,9 +10,9 @@ import (
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/model/unet"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
@@ -34,7 +34,7 @@ func writeBaseCheck(b *pretrained.Base, folder string) error {
 	if err := c.predict(b, nil); err != nil {
 		return err
 	}
-	tensors := c.tensors(b.Config)
+	tensors := c.tensors(b.Layout())
 	if b.Autoencoder != nil {
 		images, err := sampled(&sampler.Generator{
 			Base: b, Classes: make([]string, max(1, b.PublicClasses())), Settings: config.Sample{Sampler: "ddim", Steps: checkSteps},
@@ -70,7 +70,7 @@ func (m *sharedModel) writeCheck(folder string) error {
 	if err != nil {
 		return err
 	}
-	return safetensors.Write(filepath.Join(folder, CheckFile), append(c.tensors(m.base.Config), images...), nil)
+	return safetensors.Write(filepath.Join(folder, CheckFile), append(c.tensors(m.base.Layout()), images...), nil)
 }
 
 // sampled is a generator's first images: noise [n, channels, height, width]
@@ -117,11 +117,12 @@ type checkBatch struct {
 }
 
 func newCheck(b *pretrained.Base, a *adapter.Adapter, times diffusion.Range) *checkBatch {
-	rows := b.Config.NumClassEmbeds
+	l := b.Layout()
+	rows := l.ClassRows
 	if a != nil && a.Spec.Classes > 0 {
 		rows = a.Spec.Classes + 1
 	}
-	size := b.Config.InChannels * b.Config.SampleHeight * b.Config.SampleWidth
+	size := l.InChannels * l.Height * l.Width
 	c := &checkBatch{sample: make([]float32, checkExamples*size)}
 	random := draws.New(draws.SeedKey(1, "check"))
 	for i := range checkExamples {
@@ -144,7 +145,7 @@ func (c *checkBatch) predict(b *pretrained.Base, a *adapter.Adapter) error {
 	if err != nil {
 		return err
 	}
-	table := unet.TimeTable(b.Config, b.Traits.Timesteps)
+	table := b.Config.TimeTable(b.Traits.Timesteps)
 	n, size := len(c.timestep), len(c.sample)/len(c.timestep)
 	for i := range n {
 		if err := stream.SetInput(diffusion.SampleInput, i, c.sample[i*size:(i+1)*size]); err != nil {
@@ -162,7 +163,8 @@ func (c *checkBatch) predict(b *pretrained.Base, a *adapter.Adapter) error {
 	if err := stream.Run(); err != nil {
 		return err
 	}
-	out := b.Config.OutChannels * b.Config.SampleHeight * b.Config.SampleWidth
+	l := b.Layout()
+	out := l.OutChannels * l.Height * l.Width
 	c.prediction = make([]float32, n*out)
 	for i := range n {
 		if err := stream.Output(diffusion.OutputName, i, c.prediction[i*out:(i+1)*out]); err != nil {
@@ -173,12 +175,12 @@ func (c *checkBatch) predict(b *pretrained.Base, a *adapter.Adapter) error {
 }
 
 // tensors are the batch as check.safetensors has it.
-func (c *checkBatch) tensors(config unet.Config) []safetensors.Tensor {
+func (c *checkBatch) tensors(l denoiser.Layout) []safetensors.Tensor {
 	n := len(c.timestep)
 	tensors := []safetensors.Tensor{
-		{Name: "sample", Dims: []int{n, config.InChannels, config.SampleHeight, config.SampleWidth}, Data: c.sample},
+		{Name: "sample", Dims: []int{n, l.InChannels, l.Height, l.Width}, Data: c.sample},
 		{Name: "timestep", Dims: []int{n}, Data: c.timestep},
-		{Name: "prediction", Dims: []int{n, config.OutChannels, config.SampleHeight, config.SampleWidth}, Data: c.prediction},
+		{Name: "prediction", Dims: []int{n, l.OutChannels, l.Height, l.Width}, Data: c.prediction},
 	}
 	if c.label != nil {
 		tensors = append(tensors, safetensors.Tensor{Name: "label", Dims: []int{n}, Data: c.label})

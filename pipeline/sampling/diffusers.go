@@ -144,7 +144,7 @@ func nonlinear(s adapter.Spec) bool {
 // ownPipeline says whether diffusers' own pipelines can draw with the network: they give it
 // images as they are, and nothing besides.
 func ownPipeline(b *pretrained.Base) bool {
-	return b.Autoencoder == nil && b.Traits.Unshuffle == 1 && !b.PrototypeChannel() && b.Config.NumClassEmbeds == 0
+	return b.Autoencoder == nil && b.Traits.Unshuffle == 1 && !b.PrototypeChannel() && b.Layout().ClassRows == 0
 }
 
 // pipelineIndex returns the content of model_index.json: which class draws, of which parts, with which settings.

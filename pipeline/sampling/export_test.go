@@ -93,8 +93,8 @@ func TestExportMerges(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if merged.Config.NumClassEmbeds != 4 || !strings.HasPrefix(merged.Traits.PublicData, "NOT public: ") {
-			t.Errorf("%s: %d class rows, trained on %q", name, merged.Config.NumClassEmbeds, merged.Traits.PublicData)
+		if merged.Layout().ClassRows != 4 || !strings.HasPrefix(merged.Traits.PublicData, "NOT public: ") {
+			t.Errorf("%s: %d class rows, trained on %q", name, merged.Layout().ClassRows, merged.Traits.PublicData)
 		}
 		want := newCheck(r.base, r.adapter, r.times)
 		must(t, want.predict(r.base, r.adapter))

@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/model/unet"
@@ -46,7 +47,7 @@ func tinyBase(t testing.TB, seed uint64) string {
 		Format: 1, Image: [3]int{1, 8, 8}, Unshuffle: 1, PrototypeChannel: true, Prediction: diffusion.Velocity,
 		Schedule: diffusion.Cosine, Timesteps: 1000, NoLabelRow: true, PublicData: "noise",
 	}}
-	b.Base, err = unet.NewBase(c, draws.New(draws.SeedKey(seed, "tiny base")))
+	b.Base, err = denoiser.NewBase(c, draws.New(draws.SeedKey(seed, "tiny base")))
 	must(t, err)
 	folder := filepath.Join(t.TempDir(), "base")
 	must(t, b.Save(folder))

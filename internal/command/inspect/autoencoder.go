@@ -7,7 +7,7 @@ import (
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/model/autoencoder"
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // autoencoderFacts is an autoencoder's folder or, without what its weights tell, its config.json.
@@ -38,7 +38,7 @@ func (f *autoencoderFacts) rows(t *terminal.Table) {
 
 // isAutoencoder says whether a folder has the config of one.
 func isAutoencoder(folder string) bool {
-	content, err := disk.ReadAtMost(filepath.Join(folder, unet.ConfigFile), maxJSON)
+	content, err := disk.ReadAtMost(filepath.Join(folder, denoiser.ConfigFile), maxJSON)
 	if err == nil {
 		_, err = autoencoder.ParseConfig(content)
 	}

@@ -21,8 +21,8 @@ import (
 	"github.com/dploda/dploda/internal/run/statedir/salvage"
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/model/unet"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
@@ -102,7 +102,7 @@ func inspectBase(path string) (facts, error) {
 	}
 	f := &baseFacts{
 		header: header{"base-model", path}, Tensors: len(b.Parameters()), Hash: b.Hash,
-		Channels: b.Config.BlockOutChannels, Classes: b.Config.NumClassEmbeds, Traits: b.Traits, Notes: b.Notes,
+		Channels: b.Layout().Levels, Classes: b.Layout().ClassRows, Traits: b.Traits, Notes: b.Notes,
 	}
 	for _, p := range b.Parameters() {
 		f.Parameters += p.Len()
@@ -119,6 +119,7 @@ func inspectBase(path string) (facts, error) {
 // networkFacts is a base's config.json alone.
 type networkFacts struct {
 	header
+	class      string
 	Parameters int      `json:"parameters"`
 	Channels   []int    `json:"block_out_channels"`
 	Classes    int      `json:"class_embeddings"`
@@ -126,7 +127,7 @@ type networkFacts struct {
 }
 
 func (f *networkFacts) title() string {
-	return fmt.Sprintf("the config of a UNet2DModel of %d parameters", f.Parameters)
+	return fmt.Sprintf("the config of a %s of %d parameters", f.class, f.Parameters)
 }
 
 func (f *networkFacts) rows(t *terminal.Table) {
@@ -138,15 +139,15 @@ func (f *networkFacts) rows(t *terminal.Table) {
 }
 
 func inspectNetwork(path string, content []byte) (facts, error) {
-	c, notes, err := unet.ParseConfig(content)
+	c, notes, err := pretrained.ParseConfig(content)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	params, err := c.Parameters()
+	params, err := denoiser.Parameters(c)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	f := &networkFacts{header: header{"base-config", path}, Channels: c.BlockOutChannels, Classes: c.NumClassEmbeds, Notes: notes}
+	f := &networkFacts{header: header{"base-config", path}, class: c.Layout().Class, Channels: c.Layout().Levels, Classes: c.Layout().ClassRows, Notes: notes}
 	for _, p := range params {
 		f.Parameters += p.Len()
 	}

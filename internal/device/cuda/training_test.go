@@ -19,6 +19,7 @@ import (
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/unet"
 )
@@ -60,7 +61,7 @@ func TestAdaptersAreFused(t *testing.T) {
 func privateStep(t *testing.T, dev device.Device) *task.Gradient {
 	config, spec := smallUNet()
 	key := draws.New(draws.SeedKey(1, "private step"))
-	base := made(unet.NewBase(config, key))
+	base := made(denoiser.NewBase(config, key))
 	a := made(adapter.Start(base, spec, key))
 	weights, pixels := a.Flat(), make([]uint8, 7*16)
 	for i, v := range spread(len(weights), 0.05) { // adapters start at zero, where half of the gradients vanish
@@ -72,7 +73,7 @@ func privateStep(t *testing.T, dev device.Device) *task.Gradient {
 	list, data := made(task.TrainList(config, spec, device.PerExample)), made(dataset.NewMemory(1, 4, 4, []string{"a", "b"}, pixels, []uint16{0, 1, 0, 1, 0, 1, 0}))
 	g := &task.Gradient{
 		Mechanism:  made(plan.New(plan.Spec{Phase: "finetune", SampleRate: 0.1, Nominal: 100, NoiseMultiplier: 1, ClipNorm: 1e-3, Dim: list.Trainable(), Steps: 1})),
-		Executable: made(dev.Compile(list)), Lanes: dev.Lanes(), Time: unet.TimeTable(config, 100), Data: data, Units: dataset.EachImage(7), Copies: 2,
+		Executable: made(dev.Compile(list)), Lanes: dev.Lanes(), Time: config.TimeTable(100), Data: data, Units: dataset.EachImage(7), Copies: 2,
 		Preparation: &diffusion.Preparation{
 			Tables: made(diffusion.NewTables(diffusion.Cosine, 100)), Prediction: diffusion.Velocity, Codec: diffusion.Codec{Image: device.Shape{C: 1, H: 4, W: 4}, Factor: 1},
 			Times: diffusion.Range{To: 100}, Mix: diffusion.LabelDrop(0.1), NoLabel: 2,

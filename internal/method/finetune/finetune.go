@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/phase/section"
 	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/model/unet"
@@ -109,7 +110,7 @@ func (p *finetune) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learne
 		return a.Save(out.Folder.Share(sampler.AdapterFile))
 	}}
 	for _, q := range a.Parameters() {
-		if q.Name == unet.ClassEmbedding+".weight" {
+		if q.Name == denoiser.ClassEmbedding+".weight" {
 			model.Group = dpsgd.Group{Offset: q.Offset, Len: q.Len(), RateScale: float32(p.run.Spec.Adapter.ClassMultiplier)}
 		}
 	}
@@ -137,7 +138,7 @@ func audited(r *phase.Run, steps int) error {
 		Format: 1, Image: [3]int{1, 32, 32}, Unshuffle: 4, Prediction: diffusion.Velocity, Schedule: diffusion.Cosine, Timesteps: 1000,
 		NoLabelRow: true, PublicData: "audit",
 	}}
-	if r.Base.Base, err = unet.NewBase(network, draws.New(draws.SeedKey(1, "audit"))); err != nil {
+	if r.Base.Base, err = denoiser.NewBase(network, draws.New(draws.SeedKey(1, "audit"))); err != nil {
 		return err
 	}
 	r.Spec.Adapter.Rank, r.Spec.Adapter.Alpha = 2, 2

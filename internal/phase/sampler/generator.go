@@ -18,9 +18,9 @@ import (
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/model/unet"
 )
 
 // Generator samples images from a base with what a run has put on it.
@@ -101,12 +101,12 @@ const GridColumns = 8
 func (g *Generator) denoiser() (*diffusion.Denoiser, error) {
 	d := &diffusion.Denoiser{
 		Times: g.Times, Lanes: g.Device.Lanes(), NoLabel: len(g.Classes),
-		Time:              unet.TimeTable(g.Base.Config, g.Base.Traits.Timesteps),
+		Time:              g.Base.Config.TimeTable(g.Base.Traits.Timesteps),
 		PrototypeChannels: g.Base.PrototypeChannels(),
 	}
 	var err error
 	if g.Adapter == nil {
-		d.Unconditional = g.Base.Config.NumClassEmbeds == 0
+		d.Unconditional = g.Base.Layout().ClassRows == 0
 		if !g.Base.Traits.NoLabelRow {
 			d.NoLabel = -1
 		}
@@ -126,7 +126,7 @@ func (g *Generator) denoiser() (*diffusion.Denoiser, error) {
 	return d, err
 }
 
-func (g *Generator) compile(spec adapter.Spec, set func(device.Executable, *device.OpList, *unet.Base) error) (device.Executable, error) {
+func (g *Generator) compile(spec adapter.Spec, set func(device.Executable, *device.OpList, *denoiser.Base) error) (device.Executable, error) {
 	list, err := task.DenoiseList(g.Base.Config, spec)
 	if err != nil {
 		return nil, err
@@ -143,7 +143,7 @@ func (g *Generator) Network() (device.Executable, error) {
 	if g.Adapter != nil {
 		return g.compile(g.Adapter.Spec, g.Adapter.SetParams)
 	}
-	return g.compile(adapter.Spec{Kind: adapter.None}, func(exe device.Executable, list *device.OpList, base *unet.Base) error {
+	return g.compile(adapter.Spec{Kind: adapter.None}, func(exe device.Executable, list *device.OpList, base *denoiser.Base) error {
 		return base.SetParams(exe, list)
 	})
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/unet"
 )
@@ -51,7 +52,7 @@ func tinyOn(dev device.Device) (*network, error) {
 	c.DownBlockTypes, c.UpBlockTypes = []string{"DownBlock2D", "DownBlock2D"}, []string{"UpBlock2D", "UpBlock2D"}
 	c.AddAttention, c.NumClassEmbeds = false, testClasses+1
 	key := draws.New(draws.SeedKey(1, "task test"))
-	base, err := unet.NewBase(c, key)
+	base, err := denoiser.NewBase(c, key)
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +90,7 @@ func tinyOn(dev device.Device) (*network, error) {
 	if err != nil {
 		return nil, err
 	}
-	n.times = unet.TimeTable(c, 100)
+	n.times = c.TimeTable(100)
 	n.preparation = &diffusion.Preparation{
 		Tables: tables, Prediction: diffusion.Velocity, Codec: diffusion.Codec{Image: device.Shape{C: 1, H: 8, W: 8}, Factor: 1},
 		Times: diffusion.Range{From: 20, To: 90}, Mix: diffusion.Mix{None: 0.1, Both: 0.9}, NoLabel: testClasses, PrototypeChannels: 1,

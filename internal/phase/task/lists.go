@@ -3,12 +3,12 @@ package task
 import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/diffusion"
-	"github.com/dploda/dploda/model/unet"
 )
 
 // DenoiseList is the forward list of a network with what spec attaches.
-func DenoiseList(base unet.Config, spec adapter.Spec) (*device.OpList, error) {
+func DenoiseList(base denoiser.Config, spec adapter.Spec) (*device.OpList, error) {
 	b := device.NewBuilder()
 	net, err := adapter.Build(b, base, spec)
 	if err != nil {
@@ -21,7 +21,7 @@ func DenoiseList(base unet.Config, spec adapter.Spec) (*device.OpList, error) {
 // TrainList is the gradient list of the denoising loss (Ho, Jain, Abbeel 2020,
 // equation 14) of a network with what spec attaches. Its output is each
 // example's loss.
-func TrainList(base unet.Config, spec adapter.Spec, mode device.GradMode) (*device.OpList, error) {
+func TrainList(base denoiser.Config, spec adapter.Spec, mode device.GradMode) (*device.OpList, error) {
 	b := device.NewBuilder()
 	net, err := adapter.Build(b, base, spec)
 	if err != nil {
@@ -35,9 +35,9 @@ func TrainList(base unet.Config, spec adapter.Spec, mode device.GradMode) (*devi
 }
 
 // PretrainList is the summed gradient list of the whole network.
-func PretrainList(c unet.Config) (*device.OpList, error) {
+func PretrainList(c denoiser.Config) (*device.OpList, error) {
 	b := device.NewBuilder()
-	net, err := unet.Build(b, c, unet.Options{Trainable: func(unet.Module) bool { return true }})
+	net, err := denoiser.Build(b, c, denoiser.Options{Trainable: func(denoiser.Module) bool { return true }})
 	if err != nil {
 		return nil, err
 	}

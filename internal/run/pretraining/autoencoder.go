@@ -19,8 +19,8 @@ import (
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/model/autoencoder"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/model/unet"
 )
 
 const (
@@ -43,7 +43,7 @@ func provideAutoencoder(ctx context.Context, spec *config.PretrainSpec, opts Opt
 		}
 		return a, nil
 	}
-	if disk.Exists(folder, unet.ConfigFile) {
+	if disk.Exists(folder, denoiser.ConfigFile) {
 		a, err := autoencoder.Load(folder)
 		if err == nil && a.Origin.ConfigHash != spec.Hash() {
 			err = fmt.Errorf("%s was trained by another config: choose another --out; to use it all the same, name it there as autoencoder.from", folder)

@@ -100,7 +100,7 @@ func TestALatentBase(t *testing.T) {
 	if _, err := fmt.Sscanf(told.notes[0], "the autoencoder of %d parameters gives %d of the images back with a PSNR of %f dB", &weights, &images, &psnr); err != nil || psnr < meanGreyPSNR(t, spec)+3 {
 		t.Errorf("it has not learned: %q, %v; the mean grey has %.1f dB", told.notes, err, meanGreyPSNR(t, spec))
 	}
-	if c := whole.Config; c.InChannels != 10 || c.OutChannels != 8 || whole.Autoencoder.TrainedOn() != "tiny" || !disk.Exists(whole.Source, reconstructionsFile) {
+	if c := whole.Layout(); c.InChannels != 10 || c.OutChannels != 8 || whole.Autoencoder.TrainedOn() != "tiny" || !disk.Exists(whole.Source, reconstructionsFile) {
 		t.Errorf("a network of %d and %d channels on an autoencoder of %q", c.InChannels, c.OutChannels, whole.Autoencoder.TrainedOn())
 	}
 

@@ -62,7 +62,7 @@ func (p *pretrainer) drawGrid(ctx context.Context, folder string, step int) erro
 		title     string
 		prototype bool
 	}{{"by class", false}, {"by class and prototype", true}}
-	if base.Config.NumClassEmbeds == 0 {
+	if base.Layout().ClassRows == 0 {
 		g.RowLabels = make([]string, len(shown))
 		panels[0].title, panels[1].title = "unconditional", "by prototype"
 	}

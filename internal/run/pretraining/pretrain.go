@@ -29,6 +29,7 @@ import (
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/model/autoencoder"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/model/unet"
@@ -75,7 +76,7 @@ func Run(ctx context.Context, spec *config.PretrainSpec, opts Options, obs watch
 		return err
 	}
 	defer lock.Close()
-	if disk.Exists(opts.Out, unet.ConfigFile) {
+	if disk.Exists(opts.Out, denoiser.ConfigFile) {
 		_ = os.Remove(lockPath)
 		return fmt.Errorf("%s holds a finished base; choose another --out", opts.Out)
 	}
@@ -131,14 +132,14 @@ func Run(ctx context.Context, spec *config.PretrainSpec, opts Options, obs watch
 
 // refuseOthers keeps a new pre-training from overwriting files. One that was stopped has left its lock or checkpoint.
 func refuseOthers(spec *config.PretrainSpec, out string) error {
-	if disk.Exists(out, lockFile) || disk.Exists(out, pretrainState) || disk.Exists(out, unet.ConfigFile) {
+	if disk.Exists(out, lockFile) || disk.Exists(out, pretrainState) || disk.Exists(out, denoiser.ConfigFile) {
 		return nil
 	}
-	patterns := []string{unet.WeightsFile, "dploda.json", "samples-[0-9]*.png", "events.out.tfevents.??????????"}
+	patterns := []string{denoiser.WeightsFile, "dploda.json", "samples-[0-9]*.png", "events.out.tfevents.??????????"}
 	if a := spec.Autoencoder; a != nil {
 		patterns = append(patterns, reconstructionsFile)
-		if a.From != "" || !disk.Exists(out, pretrained.AutoencoderFolder, unet.ConfigFile) { // else it is used as it is
-			patterns = append(patterns, pretrained.AutoencoderFolder+"/"+unet.WeightsFile, pretrained.AutoencoderFolder+"/*.json")
+		if a.From != "" || !disk.Exists(out, pretrained.AutoencoderFolder, denoiser.ConfigFile) { // else it is used as it is
+			patterns = append(patterns, pretrained.AutoencoderFolder+"/"+denoiser.WeightsFile, pretrained.AutoencoderFolder+"/*.json")
 		}
 	}
 	for _, pattern := range patterns {
@@ -270,7 +271,7 @@ func (g given) untrained(spec *config.PretrainSpec, data dataset.Dataset, d *dra
 	if err != nil {
 		return nil, err
 	}
-	if base.Base, err = unet.NewBase(network, d); err != nil {
+	if base.Base, err = denoiser.NewBase(network, d); err != nil {
 		return nil, err
 	}
 	if start != nil {
@@ -304,7 +305,7 @@ func (g given) pretrainer(ctx context.Context, spec *config.PretrainSpec, data d
 		preparation: &diffusion.Preparation{
 			Tables: tables, Prediction: base.Traits.Prediction, Codec: base.Codec(), Times: diffusion.Range{From: 0, To: base.Traits.Timesteps},
 			Mix:     diffusion.Mix{None: m.None, Class: m.Class, Both: m.Both, Prototype: m.Prototype},
-			NoLabel: base.Config.NumClassEmbeds - 1, PrototypeChannels: base.PrototypeChannels(), TimePower: spec.Train.TimePower,
+			NoLabel: base.Layout().ClassRows - 1, PrototypeChannels: base.PrototypeChannels(), TimePower: spec.Train.TimePower,
 		},
 	}
 	p.descent = descent{
@@ -341,10 +342,10 @@ func (p *pretrainer) prepareDescent(t config.Train) error {
 }
 
 // hiddenMatrices are the weights that Muon is for: all but the embedding, the first and the last layer.
-func hiddenMatrices(parameters []unet.Parameter) (matrices []optim.Matrix) {
+func hiddenMatrices(parameters []denoiser.Parameter) (matrices []optim.Matrix) {
 	offset := 0
 	for _, q := range parameters {
-		if m := q.Module; len(q.Dims) > 1 && m.Role != unet.RoleClass && m.Name != "conv_in" && m.Name != "conv_out" {
+		if m := q.Module; len(q.Dims) > 1 && m.Role != denoiser.RoleClass && m.Name != "conv_in" && m.Name != "conv_out" {
 			matrices = append(matrices, optim.Matrix{Offset: offset, Rows: q.Dims[0], Cols: q.Len() / q.Dims[0]})
 		}
 		offset += q.Len()

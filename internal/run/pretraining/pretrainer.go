@@ -8,9 +8,9 @@ import (
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/model/autoencoder"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/model/unet"
 )
 
 // pretrainer trains a denoising network.
@@ -89,7 +89,7 @@ func (p *pretrainer) averaged() (*pretrained.Base, error) {
 	for _, q := range p.base.Parameters() {
 		tensors = append(tensors, safetensors.Tensor{Name: q.Name, Dims: q.Dims, Data: make([]float32, q.Len())})
 	}
-	network, err := unet.FromTensors(p.base.Config, tensors)
+	network, err := denoiser.FromTensors(p.base.Config, tensors)
 	if err != nil {
 		return nil, err
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/dploda/dploda/internal/nn/batch"
 	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/internal/system/watch"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/model/unet"
 )
@@ -61,7 +62,7 @@ func TestRoundedShares(t *testing.T) {
 func losses(t testing.TB, p *pretrainer, n int) []float32 {
 	t.Helper()
 	b := device.NewBuilder()
-	net, err := unet.Build(b, p.base.Config, unet.Options{})
+	net, err := denoiser.Build(b, p.base.Config, denoiser.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -172,7 +173,7 @@ func TestAStartIsWhereTheTrainingBegins(t *testing.T) {
 func TestClassRowsOfAStart(t *testing.T) {
 	t.Parallel()
 	first := mustPretrainer(t)
-	folder, table := first.savedBase(t), unet.ClassEmbedding+".weight"
+	folder, table := first.savedBase(t), denoiser.ClassEmbedding+".weight"
 	start, err := pretrained.Load(folder)
 	if err != nil {
 		t.Fatal(err)
@@ -181,7 +182,7 @@ func TestClassRowsOfAStart(t *testing.T) {
 	if !sameBits(same.base.Tensor(table), start.Tensor(table)) {
 		t.Error("an embedding of as many classes is not taken over")
 	}
-	width, noLabel := start.Config.TimeDim(), start.Tensor(table)
+	width, noLabel := start.Config.(unet.Config).TimeDim(), start.Tensor(table)
 	noLabel = noLabel[len(noLabel)-width:]
 	spec, err := config.ParsePretrain("tiny.yaml", []byte(strings.Replace(fmt.Sprintf(tinyPretrainConfig, false), "unet:", "start: "+folder+"\nunet:", 1)), nil)
 	if err != nil {
@@ -210,7 +211,7 @@ func TestClassRowsOfAStart(t *testing.T) {
 // are as many, and "no label" begins as their mean.
 func TestClassRowsOfAStartMadeElsewhere(t *testing.T) {
 	t.Parallel()
-	folder, table := mustPretrainer(t).savedBase(t), unet.ClassEmbedding+".weight"
+	folder, table := mustPretrainer(t).savedBase(t), denoiser.ClassEmbedding+".weight"
 	err := errors.Join(os.Remove(filepath.Join(folder, "dploda.json")),
 		os.WriteFile(filepath.Join(folder, "scheduler_config.json"), []byte(`{"prediction_type": "v_prediction", "beta_schedule": "squaredcos_cap_v2"}`), 0o600))
 	if err != nil {
@@ -232,7 +233,7 @@ func TestClassRowsOfAStartMadeElsewhere(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows, classes, width := p.base.Tensor(table), start.Tensor(table), start.Config.TimeDim()
+	rows, classes, width := p.base.Tensor(table), start.Tensor(table), start.Config.(unet.Config).TimeDim()
 	if !sameBits(rows[:4*width], classes) {
 		t.Error("an embedding of as many classes is not taken over")
 	}
@@ -311,7 +312,7 @@ grids: 1
 	if err != nil {
 		t.Fatal(err)
 	}
-	if b.Config.SampleHeight != 12 || b.Config.SampleWidth != 4 || b.PublicClasses() != 2 {
+	if b.Layout().Height != 12 || b.Layout().Width != 4 || b.PublicClasses() != 2 {
 		t.Errorf("%+v", b.Config)
 	}
 }

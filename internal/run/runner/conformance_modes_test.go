@@ -84,7 +84,7 @@ func (m mode) base(t *testing.T) *pretrained.Base {
 	if m.latent {
 		b, err := pretrained.Load(latentBase(t, 1))
 		must(t, err)
-		b.Traits.Image, b.Config.SampleHeight, b.Config.SampleWidth = [3]int{1, 32, 32}, 4, 4
+		b.Traits.Image, b.Config = [3]int{1, 32, 32}, b.Config.Resized(4, 4)
 		return b
 	}
 	transform := dataset.Transform{Resize: [2]int{modeSide, modeSide}, Channels: dataset.RGB}

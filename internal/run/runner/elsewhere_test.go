@@ -66,7 +66,7 @@ workers: {count: 2, threads: 1}
 func TestOnePublicClassIsNoneToTellApart(t *testing.T) {
 	r := tinyRun(t)
 	base, network := *r.Base, *r.Base.Base
-	network.Config.NumClassEmbeds = 2 // with the row for no label
+	network.Config = network.Config.WithClasses(2) // with the row for no label
 	base.Base, r.Base = &network, &base
 	var rep results.Report
 	images := r.data.Train.Images

@@ -30,8 +30,8 @@ import (
 	"github.com/dploda/dploda/internal/run/report/metrics"
 	"github.com/dploda/dploda/internal/testkit/domaintest"
 	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/model/unet"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/sampling"
@@ -58,7 +58,7 @@ var writers = map[string]func(t testing.TB, dir string) written{
 	},
 	"base config": func(t testing.TB, dir string) written {
 		n := len(writeBase(t, dir).Flat())
-		return written{filepath.Join(dir, unet.ConfigFile), "base-config", fmt.Sprintf("the config of a UNet2DModel of %d parameters", n),
+		return written{filepath.Join(dir, denoiser.ConfigFile), "base-config", fmt.Sprintf("the config of a UNet2DModel of %d parameters", n),
 			[]string{"[4]"}, map[string]any{"parameters": float64(n)}}
 	},
 	"base traits": func(t testing.TB, dir string) written {
@@ -69,7 +69,7 @@ var writers = map[string]func(t testing.TB, dir string) written{
 	"base weights": func(t testing.TB, dir string) written {
 		b := writeBase(t, dir)
 		n := len(b.Flat())
-		return written{filepath.Join(dir, unet.WeightsFile), "safetensors", fmt.Sprintf("%d tensors of %d values", len(b.Parameters()), n),
+		return written{filepath.Join(dir, denoiser.WeightsFile), "safetensors", fmt.Sprintf("%d tensors of %d values", len(b.Parameters()), n),
 			[]string{"conv_in.weight [4 4 3 3]", "format"}, map[string]any{"values": float64(n)}}
 	},
 	"adapter":      func(t testing.TB, dir string) written { return writeAdapter(t, dir, false) },

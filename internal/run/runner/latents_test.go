@@ -33,8 +33,8 @@ import (
 	"github.com/dploda/dploda/internal/run/setup/forecast"
 	"github.com/dploda/dploda/internal/run/statedir"
 	"github.com/dploda/dploda/model/autoencoder"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/model/unet"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
 
@@ -60,7 +60,7 @@ func latentBase(t *testing.T, scale float32) string {
 		DownBlockTypes: []string{"DownBlock2D"}, UpBlockTypes: []string{"UpBlock2D"},
 	}, b.Codec().Grid(), b.PrototypeChannels(), 2)
 	must(t, err)
-	b.Base, err = unet.NewBase(c, random)
+	b.Base, err = denoiser.NewBase(c, random)
 	must(t, err)
 	folder := t.TempDir()
 	must(t, b.Save(folder))

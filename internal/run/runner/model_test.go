@@ -10,11 +10,11 @@ import (
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/dpsgd"
 	"github.com/dploda/dploda/internal/run/runplan"
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 func TestClassesStartFromTheBasesOnRequest(t *testing.T) {
-	const table = unet.ClassEmbedding + ".weight"
+	const table = denoiser.ClassEmbedding + ".weight"
 	spec := tinySpec(t)
 	spec.Base = tinyBase(t, true)
 	for _, keep := range []bool{false, true} {
@@ -50,7 +50,7 @@ func TestClassMultiplierReachesWorkerAndOptimizer(t *testing.T) {
 	before, after := start.Flat(), learner.(*dpsgd.Learner).Weights
 	for _, p := range start.Parameters() {
 		want := r.Spec.Finetune.LearningRate // Adam's first step
-		if p.Name == unet.ClassEmbedding+".weight" {
+		if p.Name == denoiser.ClassEmbedding+".weight" {
 			want *= 9
 		}
 		for _, i := range []int{p.Offset, p.Offset + p.Len() - 1} {

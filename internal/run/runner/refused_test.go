@@ -16,9 +16,9 @@ import (
 	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/internal/run/statedir"
 	"github.com/dploda/dploda/internal/system/watch"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/model/unet"
 )
 
 // A run that no ledger admitted leaves its folder to the config that its refusal asks
@@ -90,10 +90,10 @@ func TestAMovedRunGoesOn(t *testing.T) {
 		return err
 	}
 	other := tinyBase(t, true)
-	weights, err := os.ReadFile(filepath.Join(other, unet.WeightsFile))
+	weights, err := os.ReadFile(filepath.Join(other, denoiser.WeightsFile))
 	must(t, err)
 	weights[len(weights)-4] ^= 1
-	must(t, os.WriteFile(filepath.Join(other, unet.WeightsFile), weights, 0o600))
+	must(t, os.WriteFile(filepath.Join(other, denoiser.WeightsFile), weights, 0o600))
 	ctx, end := context.WithCancel(t.Context())
 	if err := attempt(ctx, 2, "", &stopped{end: end}); !errors.Is(err, context.Canceled) {
 		t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/format/safetensors"
-	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // Tolerance is the largest difference between a tensor and its golden value,
@@ -121,13 +121,13 @@ func CloseGradients(t testing.TB, got map[string][]float32, golden Golden, prefi
 type Program struct {
 	List   *device.OpList
 	Exe    device.Executable
-	net    *unet.Net
-	config unet.Config
+	net    *denoiser.Net
+	config denoiser.Config
 }
 
 // Compile builds a network with the golden files' loss on the CPU. With
 // device.NoGradient it computes the prediction only.
-func Compile(t testing.TB, c unet.Config, mode device.GradMode, build func(*device.Builder) (*unet.Net, error)) *Program {
+func Compile(t testing.TB, c denoiser.Config, mode device.GradMode, build func(*device.Builder) (*denoiser.Net, error)) *Program {
 	t.Helper()
 	b := device.NewBuilder()
 	net, err := build(b)
@@ -161,13 +161,13 @@ func (p *Program) Run(t testing.TB, batch, labels Golden) device.Stream {
 	if err != nil {
 		t.Fatal(err)
 	}
-	table := unet.TimeTable(p.config, 1000)
+	table := p.config.TimeTable(1000)
 	for n, lane := range Lanes {
 		step := int(batch.Example(t, "timestep", n)[0])
-		must(t, s.SetInput(unet.InputSample, lane, batch.Example(t, "sample", n)))
-		must(t, s.SetInput(unet.InputTime, lane, table[step]))
+		must(t, s.SetInput(denoiser.InputSample, lane, batch.Example(t, "sample", n)))
+		must(t, s.SetInput(denoiser.InputTime, lane, table[step]))
 		if p.net.Conditional {
-			must(t, s.SetIndex(unet.InputClass, lane, int(labels.Example(t, "label", n)[0])))
+			must(t, s.SetIndex(denoiser.InputClass, lane, int(labels.Example(t, "label", n)[0])))
 		}
 		if p.List.Mode != device.NoGradient {
 			must(t, s.SetInput("target", lane, batch.Example(t, "target", n)))
@@ -181,8 +181,8 @@ func (p *Program) Run(t testing.TB, batch, labels Golden) device.Stream {
 // Prediction returns the output of the n-th example.
 func (p *Program) Prediction(t testing.TB, s device.Stream, n int) []float32 {
 	t.Helper()
-	c := p.config
-	out := make([]float32, c.OutChannels*c.SampleHeight*c.SampleWidth)
+	c := p.config.Layout()
+	out := make([]float32, c.OutChannels*c.Height*c.Width)
 	must(t, s.Output("prediction", Lanes[n], out))
 	return out
 }

@@ -22,7 +22,7 @@ func open(g *sampler.Generator, _ *sampler.Recipe, content []byte) (sampler.Link
 	if err != nil {
 		return nil, err
 	}
-	if p.classes != len(g.Classes) || p.channels != g.Base.PrototypeChannels() || p.side != g.Base.Config.SampleHeight {
+	if p.classes != len(g.Classes) || p.channels != g.Base.PrototypeChannels() || p.side != g.Base.Layout().Height {
 		return nil, fmt.Errorf("it has prototypes of %d classes, %d channels and side %d, "+
 			"which do not fit the adapter and its base", p.classes, p.channels, p.side)
 	}

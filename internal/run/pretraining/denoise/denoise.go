@@ -73,11 +73,11 @@ func Measure(ctx context.Context, base *pretrained.Base, images [][]float32, dev
 			noise.Stream(uint64(i), 0, draws.Noise).Normals(x)
 			diffusion.AddNoise(x, image, x, a, s)
 			byFilter[i] = squaredError(filter.denoise(x, a, s), image, base.Autoencoder == nil)
-			noisy[i] = make([]float32, base.Config.InChannels*grid.H*grid.W)
+			noisy[i] = make([]float32, base.Layout().InChannels*grid.H*grid.W)
 			codec.Unshuffle(noisy[i], x)
 		}
 		load := func(stream device.Stream, lane, i int) error {
-			if base.Config.NumClassEmbeds > 0 {
+			if base.Layout().ClassRows > 0 {
 				if err := stream.SetIndex(diffusion.ClassIndex, lane, class); err != nil {
 					return err
 				}

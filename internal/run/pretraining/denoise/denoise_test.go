@@ -8,9 +8,9 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/inputs/drawn"
 	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/model/unet"
 )
 
 // Of white signal of variance v under noise of variance s², Wiener's filter leaves v·s²/(v+s²).
@@ -46,7 +46,7 @@ func TestTheShippedBaseBeatsTheFilterAndAnUntrainedOneDoesNot(t *testing.T) {
 	}
 	for _, trained := range []bool{true, false} {
 		if !trained {
-			if base.Base, err = unet.NewBase(base.Config, draws.New(draws.SeedKey(1, "untrained"))); err != nil {
+			if base.Base, err = denoiser.NewBase(base.Config, draws.New(draws.SeedKey(1, "untrained"))); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -1,4 +1,4 @@
-package unet
+package denoiser
 
 import (
 	"math"
@@ -12,7 +12,7 @@ import (
 // al. 2015 with a=√5), their biases likewise, norms 1 and 0, embeddings
 // standard normal. Equal draws give equal bits.
 func NewBase(c Config, d *draws.Draws) (*Base, error) {
-	params, err := c.Parameters()
+	params, err := Parameters(c)
 	if err != nil {
 		return nil, err
 	}
@@ -29,7 +29,7 @@ func NewBase(c Config, d *draws.Draws) (*Base, error) {
 // that each block starts as the identity (as in Ho, Jain, Abbeel 2020).
 func (b *Base) ZeroBranches() {
 	for _, p := range b.params {
-		name := p.Module.Name
+		name := p.Module.Place
 		if p.Module.Role == RoleClass || name == "conv_out" || strings.HasSuffix(name, ".conv2") || strings.HasSuffix(name, ".to_out.0") {
 			clear(b.tensors[p.Name])
 		}

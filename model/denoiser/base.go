@@ -1,4 +1,4 @@
-package unet
+package denoiser
 
 import (
 	"encoding/json"
@@ -25,17 +25,17 @@ type Base struct {
 	original *Base // of a Resized one
 }
 
-// LoadBase reads a diffusers UNet2DModel folder. Tensors that are missing,
+// Load reads a network's folder, whose config.json is for parse. Tensors that are missing,
 // unknown or of other dimensions than the config asks for are errors. Old names
 // of attention's layers (query, key, value, proj_attn) are accepted, and names of a
 // network that was wrapped to be compiled or trained in parallel.
-func LoadBase(folder string) (*Base, error) {
+func Load(folder string, parse Parser) (*Base, error) {
 	path := filepath.Join(folder, ConfigFile)
 	content, err := diffusers.ReadConfig(path)
 	if err != nil {
 		return nil, err
 	}
-	c, notes, err := ParseConfig(content)
+	c, notes, err := parse(content)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
@@ -53,7 +53,7 @@ func LoadBase(folder string) (*Base, error) {
 
 // FromTensors returns the base of a config and its tensors, in any order.
 func FromTensors(c Config, tensors []safetensors.Tensor) (*Base, error) {
-	params, err := c.Parameters()
+	params, err := Parameters(c)
 	if err != nil {
 		return nil, err
 	}
@@ -66,6 +66,14 @@ func FromTensors(c Config, tensors []safetensors.Tensor) (*Base, error) {
 		return nil, err
 	}
 	return &Base{Config: c, params: params, tensors: values}, nil
+}
+
+// Layout is the config's. That of a Base without a network is zero.
+func (b *Base) Layout() Layout {
+	if b.Config == nil {
+		return Layout{}
+	}
+	return b.Config.Layout()
 }
 
 // Tensor returns the values of a tensor, shared with the base; nil if it has
@@ -92,7 +100,7 @@ func (b *Base) SetFlat(flat []float32) error {
 		n += p.Len()
 	}
 	if len(flat) != n {
-		return fmt.Errorf("unet: a vector of %d weights for a base of %d", len(flat), n)
+		return fmt.Errorf("denoiser: a vector of %d weights for a base of %d", len(flat), n)
 	}
 	for _, p := range b.params {
 		copy(b.tensors[p.Name], flat)
@@ -112,7 +120,7 @@ func SetParams(exe device.Executable, list *device.OpList, lookups ...func(name 
 	for _, p := range list.Params() {
 		values := find(p, lookups)
 		if values == nil {
-			return fmt.Errorf("unet: no values for parameter %q of dimensions %v", p.Name, p.Dims)
+			return fmt.Errorf("denoiser: no values for parameter %q of dimensions %v", p.Name, p.Dims)
 		}
 		if err := exe.SetParam(p.Name, values); err != nil {
 			return err
@@ -138,7 +146,7 @@ func (b *Base) list() []safetensors.Tensor {
 	return tensors
 }
 
-// Save writes the folder, which diffusers' from_pretrained reads. Equal bases
+// Save writes the folder, as diffusers' save_pretrained does. Equal bases
 // give equal bytes.
 func (b *Base) Save(folder string) error {
 	config, err := b.configBytes()
@@ -157,7 +165,7 @@ func (b *Base) configBytes() ([]byte, error) {
 // that an adapter names the files that there are.
 func (b *Base) Resized(height, width int) (*Base, error) {
 	view := *b
-	view.original, view.Config.SampleHeight, view.Config.SampleWidth = b, height, width
+	view.original, view.Config = b, b.Config.Resized(height, width)
 	return &view, view.Config.Validate()
 }
 

@@ -1,0 +1,107 @@
+// Package blocks has what the families of U-Nets have in common: the way down and up with its skips,
+// residual blocks, self-attention and the embedding of time. Modules have the places of diffusers.
+package blocks
+
+import (
+	"fmt"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/model/denoiser"
+)
+
+// UNet is the network of DDPM (Ho et al. 2020, arXiv 2006.11239), with what follows each residual block left to the family.
+type UNet struct {
+	Sample      device.Shape
+	OutChannels int
+	Levels      []Level   // from the finest
+	Middle      Attention // between the two residual blocks of the coarsest level; nil: nothing
+	Groups      int       // of the group norms
+	Eps         float64
+	// DownsamplePadding 1 pads every side by one before a stride-2 convolution, 0 only the bottom and the right.
+	DownsamplePadding int
+}
+
+// Level is one resolution of a UNet.
+type Level struct {
+	Channels int
+	Layers   int       // residual blocks on the way down; one more on the way up
+	Down, Up Attention // after each residual block of that way; nil: nothing
+}
+
+// Attention is a block that keeps the shape of x. The places of its modules begin with place.
+type Attention func(g *denoiser.Graph, place string, x device.Value) device.Value
+
+// pass is a UNet while it is recorded.
+type pass struct {
+	*UNet
+	g    *denoiser.Graph
+	temb device.Value // SiLU of the embedding, with which every residual block begins
+}
+
+// Forward records the network from InputSample on. The vector embedding conditions every residual block.
+func (u *UNet) Forward(g *denoiser.Graph, embedding device.Value) device.Value {
+	p := pass{u, g, g.B.SiLU(embedding)}
+	x := g.Conv("conv_in", g.B.Input(denoiser.InputSample, u.Sample), u.Levels[0].Channels, 3, device.Pad(1))
+	x, skips := p.down(x)
+	x = p.up(p.middle(x), skips)
+	x = g.GroupNorm("conv_norm_out", x, u.Groups, u.Eps, true)
+	return g.Conv("conv_out", x, u.OutChannels, 3, device.Pad(1))
+}
+
+// down builds the way from the finest to the coarsest level. The skips are
+// what the way up concatenates, the last one first.
+func (p pass) down(x device.Value) (y device.Value, skips []device.Value) {
+	skips = []device.Value{x}
+	for i, level := range p.Levels {
+		block := fmt.Sprintf("down_blocks.%d", i)
+		for j := range level.Layers {
+			x = p.layer(block, j, x, level.Channels, level.Down)
+			skips = append(skips, x)
+		}
+		if i < len(p.Levels)-1 {
+			x = p.downsample(block+".downsamplers.0", x)
+			skips = append(skips, x)
+		}
+	}
+	return x, skips
+}
+
+func (p pass) middle(x device.Value) device.Value {
+	n := p.g.B.Shape(x).C
+	return p.layer("mid_block", 1, p.layer("mid_block", 0, x, n, p.Middle), n, nil)
+}
+
+func (p pass) up(x device.Value, skips []device.Value) device.Value {
+	for i := range p.Levels {
+		block, level := fmt.Sprintf("up_blocks.%d", i), p.Levels[len(p.Levels)-1-i]
+		for j := range level.Layers + 1 {
+			last := len(skips) - 1
+			x = p.layer(block, j, p.g.B.Concat(x, skips[last]), level.Channels, level.Up)
+			skips = skips[:last]
+		}
+		if i < len(p.Levels)-1 {
+			x = p.upsample(block+".upsamplers.0", x)
+		}
+	}
+	return x
+}
+
+// layer is the j-th residual block of a block, and its attention.
+func (p pass) layer(block string, j int, x device.Value, out int, attention Attention) device.Value {
+	x = p.residual(fmt.Sprintf("%s.resnets.%d", block, j), x, out)
+	if attention == nil {
+		return x
+	}
+	return attention(p.g, fmt.Sprintf("%s.attentions.%d", block, j), x)
+}
+
+// downsample halves both sides with a 3x3 convolution of stride 2.
+func (p pass) downsample(place string, x device.Value) device.Value {
+	c := device.Conv{Stride: 2, Top: p.DownsamplePadding, Left: p.DownsamplePadding, Bottom: 1, Right: 1}
+	return p.g.Conv(place+".conv", x, p.g.B.Shape(x).C, 3, c)
+}
+
+// upsample doubles both sides, and convolves.
+func (p pass) upsample(place string, x device.Value) device.Value {
+	return p.g.Conv(place+".conv", p.g.B.Upsample2x(x), p.g.B.Shape(x).C, 3, device.Pad(1))
+}
