@@ -44,7 +44,7 @@ func TestPlantedOutletsAreFound(t *testing.T) {
 		{"coordinator/options.go", "\tWorkers int // ready", "", "field Workers int of coordinator.Progress is listed and does not exist"},
 		{"internal/network/wire/messages.go", "Heartbeat struct{ Count uint64 }", "Heartbeat struct{ Count uint64; Done uint32 }", "field Done uint32 of internal/network/wire.Heartbeat is not listed"},
 		{"internal/network/wire/messages.go", "type End struct{}", "type End struct{ Leave }", "field Leave of internal/network/wire.End is not listed"},
-		{"internal/network/wire/messages.go", "type End struct{}", "type End struct{}\ntype Norms struct{}\nfunc (*Norms) kind() kind { return 77 }", "internal/network/wire.Norms is not listed"},
+		{"internal/network/wire/messages.go", "type End struct{}", "type End struct{}\ntype Norms struct{}\nfunc (*Norms) messageType() messageType { return 77 }", "internal/network/wire.Norms is not listed"},
 		{"internal/network/wire/chunk.go", "\tAttempt    uint32", "\tAttempt uint32\n\tNorm float64", "field Norm float64 of internal/network/wire.Chunk is not listed"},
 		{"internal/network/wire/subjects.go", "func (s Subjects) All()", "func (s Subjects) Example(id uint32) string { return \"\" }\nfunc (s Subjects) All()", "Example(id uint32)"},
 		{"coordinator/internal/driver/driver.go", `"cause", e.Cause)`, `"cause", e.Cause, "examples", e.Examples)`, `"examples", e.Examples) is not listed`},
@@ -208,7 +208,7 @@ func (p *program) structs() map[string]structure {
 		s, ok := found[name]
 		switch {
 		case !ok:
-		case f.Name.Name == "kind":
+		case f.Name.Name == "messageType":
 			s.message = true
 			found[name] = s
 		case name == subjects && f.Name.IsExported():
