@@ -89,6 +89,7 @@ nav:
       - results/regions.md
       - results/sites.md
       - performance.md
+      - results/speed.md
       - results/cluster.md
   - Internals:
       - method.md
