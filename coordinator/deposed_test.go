@@ -248,7 +248,7 @@ func TestAFollowerGoesBack(t *testing.T) {
 // A follower learns from a sum only in the very state that the sum leads on from.
 func TestAFollowerLearnsFromItsOwnState(t *testing.T) {
 	s := awaiting(mechanism("finetune", 4, 1), ledger.PlanID{1})
-	s.State, _ = stateHash(s.learner)
+	s.State, _ = s.hasher.state(s.learner)
 	before := s.State
 	values := []int32{1, 2, 3, 4, 5}
 	for _, from := range []origin{{0, ledger.Hash{1}}, {1, before}} {

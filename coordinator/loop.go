@@ -3,6 +3,7 @@ package coordinator
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"sync"
@@ -39,6 +40,7 @@ type phaseLoop struct {
 	store    *Store
 	files    *phaseFiles
 	learner  Learner
+	hasher   hasher
 	observe  func(Progress)
 	reported int    // steps that were observed
 	term     uint64 // in which this replica leads, or led last
@@ -47,7 +49,7 @@ type phaseLoop struct {
 // newPhaseLoop completes a driver that has Name, Dim, Log, Workers and Arrow.
 func newPhaseLoop(phase replicatedPhase, d driver.Driver, store *Store, files *phaseFiles, learner Learner) phaseLoop {
 	d.Phase, d.Heartbeat, d.Pushes = phase, &store.heartbeat, make(chan driver.Push)
-	return phaseLoop{Driver: d, phase: phase, store: store, files: files, learner: learner, reported: -1}
+	return phaseLoop{Driver: d, phase: phase, store: store, files: files, learner: learner, hasher: sha256.New, reported: -1}
 }
 
 // run returns when the phase is at its end.
@@ -205,7 +207,7 @@ func (l *phaseLoop) learn(step uint64, sum []int32) error {
 	if err != nil {
 		return fmt.Errorf("the learner of phase %q failed on step %d: %w", l.Name, step, err)
 	}
-	l.State, err = stateHash(l.learner)
+	l.State, err = l.hasher.state(l.learner)
 	l.Applied++
 	l.Heartbeat.Beat()
 	return err

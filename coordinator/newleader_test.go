@@ -202,7 +202,7 @@ func TestAFoundSumGoesToAMajority(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.State, _ = stateHash(learner)
+		s.State, _ = s.hasher.state(learner)
 		s.term, s.Tenure = 5, context.Background()
 		open := ledger.OpenPlan{ID: ledger.PlanID{1}, Plan: ledger.Plan{State: s.State}, Charged: true, Charge: ledger.ChargeID{2}}
 		ref, err := s.files.sums.Put(open.Charge.String(), []checkpoint.Section{

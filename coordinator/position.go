@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -128,7 +127,7 @@ func ParseCheckpoint(sections []checkpoint.Section) (c Checkpoint, err error) {
 	switch {
 	case err1 != nil || err2 != nil || c.Learner == nil:
 		return c, errors.New("a file is no checkpoint, or one of another version of dploda")
-	case sha256.Sum256(c.Learner) != [32]byte(state):
+	case hasherOf(c.Learner, state) == nil:
 		return c, errors.New("a checkpoint's learner is not the state that its position names")
 	case p.Entries < 1 || len(c.Events) != p.Entries || ledger.HashOf(c.Events[p.Entries-1]) != head:
 		return c, errors.New("a checkpoint's ledger is not the one that its position names")

@@ -87,7 +87,7 @@ func OpenPublic(o PublicOptions) (*Public, error) {
 		return nil, err
 	}
 	p.phaseLoop = newPhaseLoop(p, driver.Driver{Name: o.Phase, Dim: o.Dim, Log: o.Logger, Workers: map[string]core.Joined{}, Arrow: driver.NoArrow}, o.Store, files, o.Learner)
-	p.State, err = stateHash(o.Learner)
+	p.State, err = p.hasher.state(o.Learner)
 	return &Public{p}, err
 }
 

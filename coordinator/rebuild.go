@@ -3,7 +3,6 @@ package coordinator
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -76,20 +75,6 @@ func (c *Coordinator) commits(phase string) []commit {
 	return c.indexes[phase].update(c.Events())
 }
 
-// stateHash is the name of a learner's state in the ledger.
-func stateHash(l Learner) (ledger.Hash, error) {
-	p, ok := l.(Piecewise)
-	if !ok {
-		b, err := l.MarshalState()
-		return sha256.Sum256(b), err
-	}
-	h := sha256.New()
-	for _, piece := range p.StatePieces() {
-		h.Write(piece)
-	}
-	return ledger.Hash(h.Sum(nil)), nil
-}
-
 // catchUp brings the learner to where the ledger is. It may stay ahead by noised
 // sums whose Commits the ledger here does not show yet; if the ledger is known to
 // be current, by that of the open Plan's charge alone.
@@ -139,6 +124,8 @@ func (s *privatePhase) rebuild(ctx context.Context, current bool) (core.Mark, er
 		return core.NoCheckpoint, fmt.Errorf("the checkpoint %s does not fit this run's learner: %w", s.files.checkpoints.Path(found.ref), err)
 	}
 	at := found.content.Position
+	state, _ := h.stateAfter(at.Commits)
+	s.hasher = hasherOf(found.content.Learner, state)
 	mark := at.mark()
 	if s.store.inCluster() && !slices.Contains(h.named, found.ref) {
 		// It may lie on this disk alone: whoever restores from another one counts the
@@ -170,7 +157,7 @@ func (h phaseHistory) stateAfter(n int) (state ledger.Hash, known bool) {
 // never planned with does not.
 func (h phaseHistory) leadsTo(c Checkpoint) bool {
 	state, known := h.stateAfter(c.Position.Commits)
-	return known && c.Position.State == state.String() && sha256.Sum256(c.Learner) == [32]byte(state)
+	return known && c.Position.State == state.String() && hasherOf(c.Learner, state) != nil
 }
 
 // foundCheckpoint is the outcome of a search.
@@ -234,9 +221,14 @@ func (c *Coordinator) keepInterval(promised int) {
 
 // replayFromStart is rebuild where no checkpoint serves. missing, if any, might.
 func (s *privatePhase) replayFromStart(ctx context.Context, h phaseHistory, missing error) error {
-	if state, known := h.stateAfter(0); known && state != sha256.Sum256(s.initial) {
+	began := s.newHasher()
+	if state, known := h.stateAfter(0); known {
+		began = hasherOf(s.initial, state)
+	}
+	if began == nil {
 		return cmp.Or(missing, fmt.Errorf("phase %q was begun from another initial state (another base model or configuration), and no whole checkpoint is left in %s", s.Name, runFolder(s.c.opt.StateDir, s.c.run)))
 	}
+	s.hasher = began
 	if err := s.learner.UnmarshalState(s.initial); err != nil {
 		return fmt.Errorf("the learner of phase %q does not take its own initial state: %w", s.Name, err)
 	}
@@ -286,6 +278,6 @@ func (s *privatePhase) replaySums(ctx context.Context, commits []commit, from in
 	}
 	s.Applied = len(commits)
 	var err error
-	s.State, err = stateHash(s.learner)
+	s.State, err = s.hasher.state(s.learner)
 	return err
 }

@@ -1,0 +1,57 @@
+package coordinator
+
+import (
+	"crypto/sha256"
+	"hash"
+
+	"github.com/minio/highwayhash"
+
+	"github.com/dploda/dploda/dp/ledger"
+)
+
+// A hasher gives a learner's state the hash that the ledger records. A phase keeps the one that it began with.
+type hasher func() hash.Hash
+
+// checksum is HighwayHash under a public key, which is several times as fast as SHA-256. Every replica hashes the whole
+// state in every step, to find a replica or a checkpoint that went astray. Replicas trust each other, and files have
+// their SHA-256 in their names, so nothing here has to resist a forger.
+func checksum() hash.Hash {
+	h, _ := highwayhash.New(make([]byte, highwayhash.Size)) // only a key of another size fails
+	return h
+}
+
+// newHasher chooses for a phase that has not begun. Sites do not trust each other and derive their masks from the
+// hashes, so they need SHA-256. So does a cluster while one of its replicas may know nothing else.
+func (s *privatePhase) newHasher() hasher {
+	const checksumsSince = 3 // version of a cluster's log
+	if s.view().Admit.Roster != nil || !s.store.ledger.single && s.store.Jobs().LogVersion() < checksumsSince {
+		return sha256.New
+	}
+	return checksum
+}
+
+// hasherOf returns the hasher by which a state has this hash, or nil if it has it by none.
+func hasherOf(state []byte, want ledger.Hash) hasher {
+	for _, h := range []hasher{checksum, sha256.New} {
+		if h.sum(state) == want {
+			return h
+		}
+	}
+	return nil
+}
+
+func (h hasher) state(l Learner) (ledger.Hash, error) {
+	if p, ok := l.(Piecewise); ok {
+		return h.sum(p.StatePieces()...), nil
+	}
+	b, err := l.MarshalState()
+	return h.sum(b), err
+}
+
+func (h hasher) sum(pieces ...[]byte) ledger.Hash {
+	digest := h()
+	for _, piece := range pieces {
+		digest.Write(piece)
+	}
+	return ledger.Hash(digest.Sum(nil))
+}
