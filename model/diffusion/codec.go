@@ -91,6 +91,10 @@ func (c Codec) eachRow(grid, source []float32, f func(row, source []float32)) {
 // Shuffle fills dst, the source in CHW order, from src in the grid's order.
 func (c Codec) Shuffle(dst, src []float32) {
 	factor := c.Factor
+	if factor == 1 {
+		copy(dst, src[:c.Source().Len()])
+		return
+	}
 	c.eachRow(src, dst, func(row, source []float32) {
 		for x, v := range row {
 			source[x*factor] = v
@@ -101,6 +105,10 @@ func (c Codec) Shuffle(dst, src []float32) {
 // Unshuffle fills dst in the grid's order from src, the source in CHW order.
 func (c Codec) Unshuffle(dst, src []float32) {
 	factor := c.Factor
+	if factor == 1 {
+		copy(dst, src[:c.Source().Len()])
+		return
+	}
 	c.eachRow(dst, src, func(row, source []float32) {
 		for x := range row {
 			row[x] = source[x*factor]

@@ -55,10 +55,10 @@ type Gradient struct {
 // gradientThread is what one goroutine needs, allocated once.
 type gradientThread struct {
 	stream   device.Stream
-	resident device.Resident // the stream, if it draws the noise and holds the sum
-	images   []int           // on a resident stream: the image that each lane was given last
-	examples []*diffusion.Example
-	losses   []float64 // of each lane, summed over the copies in their order
+	resident device.Resident      // the stream, if it draws the noise and holds the sum
+	images   []int                // on a resident stream: the image that each lane was given last
+	examples []*diffusion.Example // scratch of each loader
+	losses   []float64            // of each lane, summed over the copies in their order
 	sum      []int32
 	count    int32 // of the examples in sum
 	pace     pace
@@ -97,7 +97,7 @@ func (g *Gradient) Prepare() error {
 
 // prepareExamples allocates what the denoiser's inputs are made in.
 func (g *Gradient) prepareExamples(t *gradientThread) {
-	for range g.Lanes {
+	for range max(1, g.Loaders) {
 		t.examples = append(t.examples, g.Preparation.NewExample())
 	}
 	if grid := g.Preparation.Codec.Grid(); g.Preparation.PrototypeChannels > 0 {
@@ -193,8 +193,8 @@ func (g *Gradient) group(t *gradientThread, d *draws.Draws, ids []uint32) error 
 	t.stream.ZeroGradient()
 	clear(t.losses)
 	for k := range g.Copies {
-		if err := device.EachLane(len(ids), max(1, g.Loaders), func(_, lane int) error {
-			return g.load(t, d, lane, ids[lane], k)
+		if err := device.EachLane(len(ids), max(1, g.Loaders), func(loader, lane int) error {
+			return g.load(t, d, loader, lane, ids[lane], k)
 		}); err != nil {
 			return err
 		}
@@ -221,7 +221,7 @@ func (t *gradientThread) addLosses(n int) error {
 }
 
 // load puts copy k of an example into a lane.
-func (g *Gradient) load(t *gradientThread, d *draws.Draws, lane int, id uint32, k int) error {
+func (g *Gradient) load(t *gradientThread, d *draws.Draws, loader, lane int, id uint32, k int) error {
 	images, err := imagesOf(g.Units, id)
 	if err != nil {
 		return err
@@ -231,7 +231,7 @@ func (g *Gradient) load(t *gradientThread, d *draws.Draws, lane int, id uint32, 
 	if g.Feed != nil {
 		return g.Feed(t.stream, lane, d, id, k, g.Data.Image(i), label)
 	}
-	e := t.examples[lane]
+	e := t.examples[loader]
 	if t.resident != nil {
 		if k == 0 || t.images[lane] != i {
 			if err := g.loadClean(t.stream, lane, e, i); err != nil {
