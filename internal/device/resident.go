@@ -2,8 +2,8 @@ package device
 
 import "math"
 
-// A Resident is a Stream with memory of its own, as a GPU's has. It spares the host the two costs of a private
-// step that grow with the number of examples: drawing their noise, and fetching a sum for every micro-batch.
+// A Resident is a Stream with memory of its own, as a GPU's has. It spares the host the costs that grow with the
+// number of examples: drawing their noise, fetching a sum for every micro-batch, and moving images in every step of a sampler.
 type Resident interface {
 	Stream
 	// SetNoise makes the following Runs see a lane's input with this noise. SetInput does not change it.
@@ -12,6 +12,9 @@ type Resident interface {
 	HoldSum()
 	// TakeSum adds the integers that the device holds to sum, and wipes them there.
 	TakeSum(sum []int32) error
+	// Denoise takes one step of a sampler in each of the first len(steps) lanes. The output of the last Run is the prediction,
+	// and as many numbers at the start of the input are the image. Afterwards both hold the new image.
+	Denoise(input, output string, steps []DenoisingStep) error
 }
 
 // Noise replaces the first Count numbers x of an input by Signal·x + Noise·ε, before any rounding to the device's

@@ -13,7 +13,7 @@ import (
 // and values that only they use are float32 on every device.
 func ByExample(op Op) bool {
 	switch op.(type) {
-	case *Texture, *TextureBackward, *Crop, *CropBackward, *Match, *Momentum, *Step, *Warp, *CropMap, *Blobs:
+	case *Texture, *TextureBackward, *Crop, *CropBackward, *Match, *Momentum, *Step, *Warp, *CropMap, *WeightedSums, *Blobs:
 		return true
 	}
 	return false

@@ -1,31 +1,35 @@
 package diffusion
 
 import (
+	"context"
+	"errors"
 	"maps"
+	"math"
 	"slices"
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/conformance"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/nn/draws"
 )
 
 // smallNetwork is a denoiser on the real device: a convolution of the sample
 // with the time's and the class's embedding added. scale tells two apart.
-func smallNetwork(t *testing.T, scale float32) device.Executable {
+func smallNetwork(t *testing.T, dev device.Device, channels int, scale float32) device.Executable {
 	t.Helper()
 	b := device.NewBuilder()
-	x := b.Input(SampleInput, device.Shape{C: 5, H: 2, W: 2})
+	x := b.Input(SampleInput, device.Shape{C: channels, H: 2, W: 2})
 	time := b.Input(TimeInput, device.Shape{C: 3, H: 1, W: 1})
 	class := b.Embedding(b.Param("class", false, 10, 4), b.Index(ClassIndex, 10))
-	y := b.SiLU(b.Conv2D(x, b.Param("conv", false, 4, 5, 3, 3), device.NoParam, device.Pad(1)))
+	y := b.SiLU(b.Conv2D(x, b.Param("conv", false, 4, channels, 3, 3), device.NoParam, device.Pad(1)))
 	y = b.AddChannels(y, b.Linear(time, b.Param("time", false, 4, 3), device.NoParam))
 	b.Output(OutputName, b.AddChannels(y, class))
 	list, err := b.Forward()
 	if err != nil {
 		t.Fatal(err)
 	}
-	exe, err := cpu.New().Compile(list)
+	exe, err := dev.Compile(list)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +52,7 @@ func TestSamplingOnTheDevice(t *testing.T) {
 	s, d, _ := fakeSampler(t, DPM)
 	s.Guidance = 0.5
 	dev := cpu.New()
-	d.Lanes, d.Adapted, d.Base = dev.Lanes(), smallNetwork(t, 0.2), smallNetwork(t, 0.1)
+	d.Lanes, d.Adapted, d.Base = dev.Lanes(), smallNetwork(t, dev, 5, 0.2), smallNetwork(t, dev, 5, 0.1)
 	d.Times = Fractions(0.35, 0.95, 1000)
 	for i := range d.Time {
 		d.Time[i] = []float32{float32(i) / 1000, 1, -1}
@@ -73,5 +77,69 @@ func TestSamplingOnTheDevice(t *testing.T) {
 				t.Fatalf("%d threads: image %d changed", threads, index)
 			}
 		}
+	}
+}
+
+// smallSampling is a sampler of smallNetwork on a device, with requests for more than one group of lanes.
+func smallSampling(t *testing.T, dev device.Device, solver Solver, scale float32, images int) (*Sampler, *Denoiser, []Request) {
+	t.Helper()
+	s, d, _ := fakeSampler(t, solver)
+	d.Lanes, d.PrototypeChannels, d.Adapted = dev.Lanes(), 0, smallNetwork(t, dev, 4, scale)
+	for i := range d.Time {
+		d.Time[i] = []float32{float32(i) / 1000, 1, -1}
+	}
+	requests := make([]Request, images)
+	for i := range requests {
+		requests[i] = Request{Index: uint64(i), Class: i % 9}
+	}
+	return s, d, requests
+}
+
+func TestImagesThatStayOnADeviceAreTheHosts(t *testing.T) {
+	for name, change := range map[string]func(*Sampler, []Request){
+		"velocity": func(*Sampler, []Request) {},
+		"epsilon":  func(s *Sampler, _ []Request) { s.Prediction = Epsilon },
+		"guidance": func(s *Sampler, _ []Request) { s.Guidance = 1.5 },
+		"starts at several timesteps": func(_ *Sampler, requests []Request) {
+			for i := range requests {
+				requests[i].Start, requests[i].From = make([]float32, fakeSize), 300+20*i
+			}
+		},
+	} {
+		var images [2]map[uint64][]uint8
+		for i, dev := range []device.Device{cpu.New(), conformance.AsResident(cpu.New())} {
+			s, d, requests := smallSampling(t, dev, DPM, 0.2, 21)
+			change(s, requests)
+			images[i] = sampled(t, s, d, requests)
+		}
+		for index, want := range images[0] {
+			if got := images[1][index]; !slices.EqualFunc(got, want, func(a, b uint8) bool { return max(a, b)-min(a, b) <= 1 }) {
+				t.Errorf("%s: image %d is %v, and on the host %v", name, index, got, want)
+			}
+		}
+	}
+}
+
+// Without the steps' noise, or with the same noise in every step, the spread would differ by a tenth or more.
+func TestADevicesNoiseSpreadsImagesAsTheHosts(t *testing.T) {
+	spread := func(dev device.Device) (sum float64) {
+		s, d, requests := smallSampling(t, dev, DDPM, 0, 500)
+		s.Steps = 4
+		for _, image := range sampled(t, s, d, requests) {
+			for _, v := range image {
+				sum += math.Abs(float64(v) - 127.5)
+			}
+		}
+		return sum
+	}
+	if ratio := spread(conformance.AsResident(cpu.New())) / spread(cpu.New()); math.Abs(ratio-1) > 0.03 {
+		t.Errorf("the images spread %.3f times as far as the host's", ratio)
+	}
+}
+
+func TestADeviceReportsPredictionsThatAreNotNumbers(t *testing.T) {
+	s, d, requests := smallSampling(t, conformance.AsResident(cpu.New()), DPM, float32(math.NaN()), 2)
+	if err := s.Sample(context.Background(), d, requests, func(int, []uint8) {}); !errors.Is(err, ErrNotNumbers) {
+		t.Errorf("a network of NaN gives %v", err)
 	}
 }

@@ -169,12 +169,11 @@ func (p *Preparation) PrepareValues(e *Example, d *draws.Draws, id uint64, k int
 // PrepareNoise is PrepareValues for a device that draws the noise. It sets e's timestep and class, and returns the noises that
 // make the sample and the target of the clean values in the grid's order. Prototype channels stay zero.
 func (p *Preparation) PrepareNoise(e *Example, d *draws.Draws, id uint64, k uint16, label int) (sample, target device.Noise) {
-	seed := d.Open(&e.draws, id, k, draws.Noise)
-	first, second := seed.Uint64(), seed.Uint64()
+	seed := noiseSeed(d.Open(&e.draws, id, k, draws.Noise))
 	e.Timestep = p.timestep(d.Open(&e.draws, id, k, draws.Time))
 	p.condition(e, d.Open(&e.draws, id, k, draws.Condition), label, nil)
 	a, s := p.Tables.Signal[e.Timestep], p.Tables.Noise[e.Timestep]
-	sample = device.Noise{Seed: [4]uint32{uint32(first), uint32(first >> 32), uint32(second), uint32(second >> 32)}, Signal: a, Noise: s, Count: int32(len(e.Target))}
+	sample = device.Noise{Seed: seed, Signal: a, Noise: s, Count: int32(len(e.Target))}
 	target = sample
 	target.Signal, target.Noise = p.Prediction.weights(a, s)
 	return sample, target

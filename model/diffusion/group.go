@@ -1,6 +1,7 @@
 package diffusion
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,6 +76,18 @@ func (g *group) sample(ctx context.Context, requests []Request, out func(lane in
 	if err := g.eachLane(len(requests), func(w *loader, j int) error { return g.begin(w, &g.lanes[j], requests[j]) }); err != nil {
 		return err
 	}
+	denoise := g.denoiseOnHost
+	if g.staysOnDevice(requests[0]) {
+		denoise = g.denoiseOnDevice
+	}
+	if err := denoise(ctx, requests); err != nil {
+		return err
+	}
+	return g.finish(ctx, len(requests), out)
+}
+
+// denoiseOnHost takes all steps of the lanes, and gives the device only the network's evaluations.
+func (g *group) denoiseOnHost(ctx context.Context, requests []Request) error {
 	for i := range g.lanes[0].steps {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -86,7 +99,7 @@ func (g *group) sample(ctx context.Context, requests []Request, out func(lane in
 			return err
 		}
 	}
-	return g.finish(ctx, len(requests), out)
+	return nil
 }
 
 func (g *group) eachLane(n int, do func(w *loader, lane int) error) error {
@@ -170,7 +183,7 @@ func (g *group) evaluate(stream device.Stream, step int, requests []Request, con
 			class = requests[i].Class
 			copy(l.x[n:], requests[i].Prototype)
 		}
-		return g.setInputs(stream, i, l.steps[step].Timestep, class)
+		return cmp.Or(stream.SetInput(SampleInput, i, l.x), g.setConditions(stream, i, l.steps[step].Timestep, class))
 	})
 	if err == nil {
 		err = stream.Run()
@@ -181,14 +194,19 @@ func (g *group) evaluate(stream device.Stream, step int, requests []Request, con
 	return g.eachLane(len(requests), func(_ *loader, i int) error { return stream.Output(OutputName, i, g.lanes[i].prediction) })
 }
 
-func (g *group) setInputs(stream device.Stream, lane, timestep, class int) error {
-	if err := stream.SetInput(SampleInput, lane, g.lanes[lane].x); err != nil {
-		return err
-	}
+func (g *group) setConditions(stream device.Stream, lane, timestep, class int) error {
 	if err := stream.SetInput(TimeInput, lane, g.d.Time[timestep]); err != nil || g.d.Unconditional {
 		return err
 	}
 	return stream.SetIndex(ClassIndex, lane, class)
+}
+
+// limit bounds an estimate of the clean image.
+func (g *group) limit() float32 {
+	if g.s.Codec.latent() {
+		return math.MaxFloat32 // latents have no range
+	}
+	return 1
 }
 
 // advance takes step i of one lane from its prediction.
@@ -197,11 +215,7 @@ func (g *group) advance(w *loader, l *lane, r Request, i int) error {
 	l.clean, l.last = l.last, l.clean
 	t := step.Timestep
 	g.s.Prediction.Clean(l.clean, x, l.prediction, g.s.Tables.Signal[t], g.s.Tables.Noise[t])
-	limit := float32(1)
-	if g.s.Codec.latent() {
-		limit = math.MaxFloat32 // latents have no range
-	}
-	if !kernel.Clamp(l.clean, limit) {
+	if !kernel.Clamp(l.clean, g.limit()) {
 		return fmt.Errorf("the network's prediction at timestep %d %w", t, ErrNotNumbers)
 	}
 	if c := g.s.Codec; r.Guide != nil {

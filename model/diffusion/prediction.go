@@ -55,6 +55,14 @@ func (p Prediction) Clean(dst, x, predicted []float32, a, s float32) {
 	kernel.Combine(dst, a, x, -s, predicted)
 }
 
+// cleanWeights are those of x and of the prediction in Clean.
+func (p Prediction) cleanWeights(a, s float32) (x, predicted float32) {
+	if p == Epsilon {
+		return 1 / a, -s / a
+	}
+	return a, -s
+}
+
 // Eps fills dst with the ε that a prediction at x implies.
 func (p Prediction) Eps(dst, x, predicted []float32, a, s float32) {
 	if p == Epsilon {

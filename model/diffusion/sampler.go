@@ -47,7 +47,7 @@ type Request struct {
 	Start []float32
 	From  int
 	// Guide, unless nil, changes each step's estimate of that image or latent in place.
-	// Goroutines call those of different requests at once.
+	// Goroutines call those of different requests at once. All requests of a call have one, or none.
 	Guide func(estimate []float32)
 }
 
@@ -160,7 +160,7 @@ func (s *Sampler) check(d *Denoiser, requests []Request) ([]Step, error) {
 		if want := d.PrototypeChannels * grid.H * grid.W; r.Prototype != nil && len(r.Prototype) != want {
 			return nil, fmt.Errorf("request %d has %d values of prototype, but the denoiser needs %d", i, len(r.Prototype), want)
 		}
-		if (r.Start == nil) != (requests[0].Start == nil) || (r.From < 0) != (requests[0].From < 0) {
+		if (r.Start == nil) != (requests[0].Start == nil) || (r.From < 0) != (requests[0].From < 0) || (r.Guide == nil) != (requests[0].Guide == nil) {
 			return nil, fmt.Errorf("request %d starts in another way than the first", i)
 		}
 		if want := cmp.Or(s.Codec.Latent, s.Codec.Image).Len(); r.Start != nil && (len(r.Start) != want || r.From >= s.Tables.Timesteps()) {

@@ -61,7 +61,7 @@ type Float32Case struct {
 
 // Float32Cases has each of them at odd shapes.
 func Float32Cases() []Float32Case {
-	return slices.Concat(textureCases(), cropCases(), matchCases(), updateCases(), warpCases(), blobCases(), cropMapCases(), optimizerCases())
+	return slices.Concat(textureCases(), cropCases(), matchCases(), updateCases(), warpCases(), blobCases(), cropMapCases(), weightedSumsCases(), optimizerCases())
 }
 
 // Run checks a device that computes in float32.

@@ -6,41 +6,45 @@ import (
 	"github.com/dploda/dploda/internal/device"
 )
 
-// AsResident returns a device whose streams are a [device.Resident] by its definition, on the host. A training step
-// on it has the noise that a GPU draws, so the two can be compared.
+// AsResident returns a device whose streams are a [device.Resident] by its definition, on the host. A training step or a
+// sampler on it has the noise that a GPU draws, so the two can be compared.
 func AsResident(d device.Device) device.Device { return residentDevice{d} }
 
 type residentDevice struct{ device.Device }
 
 func (d residentDevice) Compile(l *device.OpList) (device.Executable, error) {
 	e, err := d.Device.Compile(l)
-	return residentExecutable{e, d.Lanes(), l.Trainable()}, err
+	return residentExecutable{e, d.Lanes(), l}, err
 }
 
 type residentExecutable struct {
 	device.Executable
-	lanes, trainable int
+	lanes int
+	list  *device.OpList
 }
 
 func (e residentExecutable) NewStream() (device.Stream, error) {
 	s, err := e.Executable.NewStream()
-	r := &residentStream{Stream: s, sum: make([]int32, e.trainable)}
+	r := &residentStream{Stream: s, list: e.list, sum: make([]int32, e.list.Trainable())}
 	for range e.lanes {
-		r.lanes = append(r.lanes, residentLane{map[string][]float32{}, map[string]device.Noise{}})
+		r.lanes = append(r.lanes, residentLane{inputs: map[string][]float32{}, outputs: map[string][]float32{}, noises: map[string]device.Noise{}})
 	}
 	return r, err
 }
 
 type residentStream struct {
 	device.Stream
+	list  *device.OpList
 	lanes []residentLane
 	holds bool
 	sum   []int32
 }
 
 type residentLane struct {
-	inputs map[string][]float32
-	noises map[string]device.Noise
+	inputs            map[string][]float32
+	outputs           map[string][]float32 // that Denoise has changed since the last Run
+	noises            map[string]device.Noise
+	conditional, last []float32
 }
 
 func (s *residentStream) SetInput(name string, lane int, data []float32) error {
@@ -55,6 +59,7 @@ func (s *residentStream) SetNoise(name string, lane int, n device.Noise) error {
 
 func (s *residentStream) Run() error {
 	for lane, l := range s.lanes {
+		clear(l.outputs)
 		for name, noise := range l.noises {
 			x := slices.Clone(l.inputs[name])
 			noise.Apply(x)
@@ -64,6 +69,36 @@ func (s *residentStream) Run() error {
 		}
 	}
 	return s.Stream.Run()
+}
+
+func (s *residentStream) Output(name string, lane int, dst []float32) error {
+	err := s.Stream.Output(name, lane, dst)
+	copy(dst, s.lanes[lane].outputs[name])
+	return err
+}
+
+func (s *residentStream) Denoise(input, output string, steps []device.DenoisingStep) error {
+	n := 0
+	for _, out := range s.list.Outputs {
+		if out.Name == output {
+			n = s.list.Shapes[out.Value].Len()
+		}
+	}
+	for lane, step := range steps {
+		l, p := &s.lanes[lane], make([]float32, n)
+		if err := s.Output(output, lane, p); err != nil {
+			return err
+		}
+		if l.last == nil {
+			l.conditional, l.last = make([]float32, n), make([]float32, n)
+		}
+		step.Apply(l.inputs[input], p, l.conditional, l.last)
+		l.outputs[output] = p
+		if err := s.Stream.SetInput(input, lane, l.inputs[input]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *residentStream) HoldSum() { s.holds = true }

@@ -108,6 +108,8 @@ func (c *compiler) exampleStep(op device.Op) step {
 		return c.warp(o)
 	case *device.CropMap:
 		return c.cropMap(o)
+	case *device.WeightedSums:
+		return c.weightedSums(o)
 	case *device.Blobs:
 		return c.blobs(o)
 	case *device.Match:
@@ -116,6 +118,18 @@ func (c *compiler) exampleStep(op device.Op) step {
 		return c.momentum(o)
 	}
 	return c.descend(op.(*device.Step))
+}
+
+func (c *compiler) weightedSums(o *device.WeightedSums) step {
+	y, x, w := c.layout(o.Y), c.layout(o.X), c.layout(o.W)
+	tokens := x.C / o.Width
+	return eachLane(func(s *stream, lane int) {
+		sums := y.lane(s, lane)
+		clear(sums)
+		for row := range y.C / o.Width {
+			kernel.AddRows(sums[row*o.Width:][:o.Width], w.lane(s, lane)[row*tokens:][:tokens], x.lane(s, lane))
+		}
+	})
 }
 
 // keptPixels bound the memory of the lanes' snapshots. Larger images are described again.

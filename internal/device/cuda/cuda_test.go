@@ -35,6 +35,11 @@ func TestConformance(t *testing.T) {
 	conformance.Run(t, emulated(t, Options{Precision: Float32, Lanes: 4}))
 }
 
+func TestASamplersStepsAreResident(t *testing.T) {
+	conformance.Denoising().Check(t, emulated(t, Options{Precision: Float32, Lanes: 4}), conformance.Float32)
+	conformance.Denoising().Check(t, emulated(t, Options{Precision: BFloat16, Lanes: 4}), conformance.BFloat16)
+}
+
 // TestLongSums: each product of the matrix units is rounded towards 0, which must not add up.
 func TestLongSums(t *testing.T) {
 	const n, out = 1 << 14, 16

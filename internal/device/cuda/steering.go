@@ -38,6 +38,8 @@ func (c *compiler) steering(op device.Op) step {
 		w.warp(o)
 	case *device.CropMap:
 		w.cropMap(o)
+	case *device.WeightedSums:
+		w.weightedSums(o)
 	case *device.Blobs:
 		w.blobs(o)
 	case *device.Match:
@@ -48,6 +50,18 @@ func (c *compiler) steering(op device.Op) step {
 		w.descend(o)
 	}
 	return w.run
+}
+
+type weightedSumsArgs struct {
+	y, x, weights          planesArgs
+	rows, tokens, width, _ int32
+}
+
+func (w *workspace) weightedSums(o *device.WeightedSums) {
+	y, x := w.planes(o.Y), w.planes(o.X)
+	enqueue(w, "weighted_sums", blocksFor(y.C), 0, func(s *stream) weightedSumsArgs {
+		return weightedSumsArgs{y.of(s), x.of(s), w.planes(o.W).of(s), int32(y.C / o.Width), int32(x.C / o.Width), int32(o.Width), 0}
+	})
 }
 
 type matchArgs struct {

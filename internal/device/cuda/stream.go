@@ -27,6 +27,7 @@ type stream struct {
 	scratch     driver.Address
 	graph       driver.Graph
 	lanes       lanes
+	denoising   *denoising
 	profile     *profile // nil unless someone asked
 	lookingUp   bool     // launches only look their kernels up
 	err         error    // the first since the last method that returned one

@@ -79,9 +79,12 @@ func (p *regionalPass) Filters(g *statistics.Graph) (gradient device.Value, gain
 	return g.Pullback(concat(g, tokens), concat(g, directions), g.Image), p.Steering.Filters, p.Steering.Smoothing
 }
 
-// matches are the inputs that move the tokens of each layer so that a cohort has the released means. The host computes them from
-// the tokens of the step before, since the zones differ between lanes.
-func (p *regionalPass) matches(g *statistics.Graph, f featureMap, tokens []device.Value) (inputs []device.Value) {
+// zoneRows is the number of zones that an image can have: those of each kind of region.
+func (p *regionalPass) zoneRows() int { return max(1, len(p.Kinds)) * zones }
+
+// matches move the tokens of each layer so that a cohort has the released means. The tokens stay on the device: it
+// gives the host their sum in each zone, and in the next step spreads the zones' mismatches over them.
+func (p *regionalPass) matches(g *statistics.Graph, f featureMap, tokens []device.Value) (matches []device.Value) {
 	targets := make([][zones][]float32, len(p.Kinds)+1)
 	for kind := range targets {
 		for zone := range zones {
@@ -89,11 +92,14 @@ func (p *regionalPass) matches(g *statistics.Graph, f featureMap, tokens []devic
 		}
 	}
 	p.steered, p.targets = append(p.steered, f), append(p.targets, targets)
-	g.Output(f.name+".tokens", concat(g, tokens))
+	shape := device.Shape{C: p.zoneRows() * f.tokens(), H: 1, W: 1}
+	weights, spread := g.Input(f.name+".zones", shape), g.Input(f.name+".spread", shape)
 	for layer, t := range tokens {
-		inputs = append(inputs, g.Input(f.layerName("matches", layer), g.Shape(t)))
+		g.Output(f.layerName("sums", layer), g.WeightedSums(t, weights, f.width))
+		mismatches := g.Input(f.layerName("mismatches", layer), device.Shape{C: p.zoneRows() * f.width, H: 1, W: 1})
+		matches = append(matches, g.WeightedSums(mismatches, spread, f.width))
 	}
-	return inputs
+	return matches
 }
 
 // Tokens implements statistics.RegionalPass. Means could be met by a few tokens, so a linear discriminant for each kind also pushes every
@@ -213,7 +219,7 @@ func (s *cohortState) Schedule(stream device.Stream) (err error) {
 		if f.encoded() { // the guide's means spread over all tokens
 			scale, biases = s.Steering.Encoder/float32(f.tokens()), s.biases(j, outsides)
 		}
-		matches := make([]float32, f.tokens()*f.width)
+		ofLayer := make([]float32, s.zoneRows()*f.width)
 		for i, a := range s.cohort.Annotations {
 			box, lane, kinds := s.cohort.Crops[i], s.first+i, s.kindsOf(a)
 			if !f.encoded() {
@@ -230,31 +236,39 @@ func (s *cohortState) Schedule(stream device.Stream) (err error) {
 				weights = append(weights, c.weights(k))
 			}
 			s.weights[j][i] = weights
+			err = errors.Join(err, s.setZones(stream, f, lane, weights, scale))
 			for layer := range f.layers {
-				clear(matches)
 				for k, kind := range kinds {
-					for zone, w := range weights[k] {
-						if zone != outside || k == 0 {
-							addOuter(matches, scale, w, row(mismatches[kind][zone], layer, f.width))
-						}
+					for zone, mismatch := range mismatches[kind] {
+						copy(row(ofLayer, k*zones+zone, f.width), row(mismatch, layer, f.width))
 					}
 				}
-				err = errors.Join(err, stream.SetInput(f.layerName("matches", layer), lane, matches))
+				err = errors.Join(err, stream.SetInput(f.layerName("mismatches", layer), lane, ofLayer))
 			}
 		}
 	}
 	return err
 }
 
-// addOuter adds a direction to each token by its weight. The weights of a region that is smaller than a token are raised.
-func addOuter(tokens []float32, scale float32, weights, direction []float32) {
+// setZones gives a lane the weights of its tokens in each zone, and those by which the zones' mismatches are spread over
+// the tokens. The latter are raised for a region that is smaller than a token, and count the outside only once.
+func (s *cohortState) setZones(stream device.Stream, f featureMap, lane int, weights [][zones][]float32, scale float32) error {
 	const faint = 0.25
-	scale /= max(slices.Max(weights), -slices.Min(weights), faint)
-	for t, w := range weights {
-		if w != 0 {
-			linalg.AddScaled(row(tokens, t, len(direction)), scale*w, direction)
+	n := s.zoneRows()
+	byZone, byToken := make([]float32, n*f.tokens()), make([]float32, n*f.tokens())
+	for k := range weights {
+		for zone, w := range weights[k] {
+			copy(row(byZone, k*zones+zone, f.tokens()), w)
+			if zone == outside && k > 0 {
+				continue
+			}
+			raised := scale / max(slices.Max(w), -slices.Min(w), faint)
+			for t := range w {
+				byToken[t*n+k*zones+zone] = raised * w[t]
+			}
 		}
 	}
+	return errors.Join(stream.SetInput(f.name+".zones", lane, byZone), stream.SetInput(f.name+".spread", lane, byToken))
 }
 
 // sides are from -1 for a token outside a kind to 1 within it, [token][kind]. The gates weigh the discriminants' errors. Those of
@@ -283,11 +297,15 @@ func (s *cohortState) Observe(stream device.Stream) (err error) {
 			linalg.Scale(p.sums, s.Steering.Memory)
 			linalg.Scale(p.weights[:], s.Steering.Memory)
 		}
-		tokens := make([]float32, f.tokens()*f.dim())
+		sums := make([]float32, s.zoneRows()*f.dim()) // [layer][zone of a kind][feature]
 		for i, a := range s.cohort.Annotations {
-			err = errors.Join(err, stream.Output(f.name+".tokens", s.first+i, tokens))
+			for layer := range f.layers {
+				err = errors.Join(err, stream.Output(f.layerName("sums", layer), s.first+i, row(sums, layer, s.zoneRows()*f.width)))
+			}
 			for k, kind := range s.kindsOf(a) {
-				s.pools[j][kind].add(f, tokens, s.weights[j][i][k])
+				s.pools[j][kind].addSums(f, s.weights[j][i][k], func(dst []float32, zone, layer int) {
+					copy(dst, row(sums, layer*s.zoneRows()+k*zones+zone, f.width))
+				})
 			}
 		}
 	}

@@ -86,15 +86,22 @@ type pool struct {
 
 func (f featureMap) newPool() *pool { return &pool{sums: make([]float32, zones*f.dim())} }
 
-// add counts a zone fully if it takes about a token or more.
+// add takes in the tokens of one crop.
 func (p *pool) add(f featureMap, tokens []float32, weights [zones][]float32) {
+	p.addSums(f, weights, func(dst []float32, zone, layer int) {
+		linalg.AddRows(dst, weights[zone], row(tokens, layer, f.tokens()*f.width))
+	})
+}
+
+// addSums counts a zone fully if it takes about a token or more. weigh replaces zeros by the weighted sum of a layer's tokens.
+func (p *pool) addSums(f featureMap, weights [zones][]float32, weigh func(dst []float32, zone, layer int)) {
 	const half = 0.25 // of a token, with which a zone counts half
 	var edgeMean []float32
 	for zone, w := range weights {
 		total := linalg.Sum(weights[min(zone, edge)])
 		sum, own := row(p.sums, zone, f.dim()), make([]float32, f.dim())
 		for layer := range f.layers {
-			linalg.AddRows(row(own, layer, f.width), w, row(tokens, layer, f.tokens()*f.width))
+			weigh(row(own, layer, f.width), zone, layer)
 		}
 		if zone == edge {
 			edgeMean = linalg.Scaled(1/(total+1e-6), own)

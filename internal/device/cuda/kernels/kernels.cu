@@ -4,6 +4,7 @@
 #include "blobs.cuh"
 #include "convolution.cuh"
 #include "cropmap.cuh"
+#include "denoising.cuh"
 #include "gradient.cuh"
 #include "loss.cuh"
 #include "noise.cuh"

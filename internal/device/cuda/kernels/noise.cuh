@@ -1,4 +1,4 @@
-// The Gaussian noise of diffusion, which ../../noise.go defines. It is not the noise of privacy.
+// The Gaussian noise of diffusion, which ../../resident.go defines. It is not the noise of privacy.
 #pragma once
 #include "tensor.cuh"
 

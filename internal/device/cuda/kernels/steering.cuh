@@ -175,4 +175,17 @@ KERNEL(descend, 256, Descent) {
     });
 }
 
+struct WeightedSums {
+    Planes y, x, weights;
+    int rows, tokens, width;
+};
+
+KERNEL(weighted_sums, 256, WeightedSums) {
+    each_item(a.rows * a.width, [&](int i) {
+        float sum = 0;
+        for (int t = 0; t < a.tokens; t++) sum += a.weights.get(i / a.width * a.tokens + t, 0) * a.x.get(t * a.width + i % a.width, 0);
+        a.y.set(i, 0, sum);
+    });
+}
+
 } // namespace steering
