@@ -52,7 +52,7 @@ func (*Checks) Proves(name string) string { return proved[name] + alwaysProved[n
 // checksText is a section of PRIVACY.md.
 const checksText = `{{with .Checks}}## Checks passed, and outside ε
 
-The run began because the images passed these checks, which have no noise. **ε does not cover what that proves.**
+The run began because the images passed these checks, which add no noise. **ε does not cover the facts that this reveals:**
 
 {{range .Passed}}- {{.}}: {{$.Checks.Proves .}}
 {{end}}{{with .NotEnforced}}

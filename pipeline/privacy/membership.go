@@ -60,9 +60,9 @@ func (b MembershipBound) Found() string {
 // String continues a sentence whose subject is the best possible test.
 func (m Membership) String() string {
 	var parts []string
-	format := "detects it with a probability of at most %s, if false alarms in its absence have a probability of %s"
+	format := "detects it with a probability of at most %s at a false-alarm rate of %s"
 	for _, b := range m {
-		parts, format = append(parts, fmt.Sprintf(format, b.Found(), b.Accused())), "of at most %s if they have %s"
+		parts, format = append(parts, fmt.Sprintf(format, b.Found(), b.Accused())), "at most %s at a false-alarm rate of %s"
 	}
 	return strings.Join(parts, ", and ")
 }

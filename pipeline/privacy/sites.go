@@ -114,15 +114,15 @@ func (s *Sites) Sentences() []string {
 	if s.Trusted > 1 {
 		fewer := ""
 		if s.Trusted > 2 {
-			fewer = "With one fewer, ε is " + UpTo(2, s.EpsilonOneFewer) + ". "
+			fewer = "If one site fewer does so, ε is " + UpTo(2, s.EpsilonOneFewer) + ". "
 		}
-		all = append(all, fmt.Sprintf("It needs %d of the %d sites, this one among them, to add their share of the noise and keep it secret. %sWith this site's share alone, ε is %s.",
+		all = append(all, fmt.Sprintf("That requires %d of the %d sites, this one among them, to add their share of the noise and keep it secret. %sWith this site's share alone, ε is %s.",
 			s.Trusted, len(s.Names), fewer, UpTo(2, s.EpsilonOwnShare)))
 	}
 	if len(s.LeftOut) > 0 {
 		all = append(all, s.Participation()+" The remaining sites drew larger shares of the noise, so that ε holds as before.")
 	}
-	return append(all, fmt.Sprintf("The unit is a person's records at one site. For a person who is a unit at two sites, ε is at most %s; no ledger sees that.", UpTo(2, s.EpsilonAtTwo)))
+	return append(all, fmt.Sprintf("The unit is a person's records at one site. For a person who is a unit at two sites, ε is at most %s. dploda cannot tell whether there is such a person.", UpTo(2, s.EpsilonAtTwo)))
 }
 
 // describeSites adds a joint run's sites, and what any run of a domain inherits from those that share their noise.
@@ -168,8 +168,8 @@ func (s *Sites) figures() string {
 const sitesText = `{{with .Sites}}## Several sites
 
 This is the statement of site {{.Self}}, in a joint run of {{range $i, $name := .Names}}{{if $i}}, {{end}}{{$name}}{{end}}.
-The nominal number of units is that of all. They approved the agreement with the code {{.Code}}.
-In each step of all sites, a site's coordinator draws 1/{{.Trusted}} of the variance of the noise above.
+The nominal number of units is the total of all sites. The sites approved the agreement with the code {{.Code}}.
+In each joint step, every site adds 1/{{.Trusted}} of the variance of the noise above.
 
 {{range .Sentences}}- {{.}}
 {{end}}

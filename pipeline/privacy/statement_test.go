@@ -114,7 +114,7 @@ func TestStatementOfUnits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"all images of one unit", "had any single unit been absent", "Each unit's contribution"} {
+	for _, want := range []string{"all images of one unit", "had any single unit been absent", "every sampled unit contributes"} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("PRIVACY.md lacks %q:\n%s", want, text)
 		}
@@ -129,7 +129,7 @@ func TestStatementSaysWhatTheBestTestFinds(t *testing.T) {
 		t.Fatal(err)
 	}
 	text, err := s.Markdown()
-	const want = "at most 37.3 %, if false alarms in its absence have a probability of 1 %, and of at most 13.8 % if they have 0.1 %"
+	const want = "at most 37.3 % at a false-alarm rate of 1 %, and at most 13.8 % at a false-alarm rate of 0.1 %"
 	if err != nil || !strings.Contains(string(text), want) || !strings.Contains(string(text), "by equal pixels alone") {
 		t.Errorf("%v\n%s", err, text)
 	}
@@ -145,7 +145,7 @@ func TestStatementNamesSeveralKinds(t *testing.T) {
 		s := testStatement(t)
 		s.Kinds = kinds
 		text, err := s.Markdown()
-		if err != nil || strings.Contains(string(text), said) != (kinds != nil) || strings.Contains(string(text), "same bits per kind only") != (kinds != nil) {
+		if err != nil || strings.Contains(string(text), said) != (kinds != nil) || strings.Contains(string(text), "so the guarantee is the same") != (kinds != nil) {
 			t.Errorf("%v: %v\n%s", kinds, err, text)
 		}
 	}

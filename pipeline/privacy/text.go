@@ -36,15 +36,16 @@ protected correspondingly less: at most m·ε, with a larger δ.
 {{end}}A person with several units in the data is protected correspondingly less.
 {{end}}
 This run is (ε, δ)-differentially private with **ε = {{up .EpsilonGranted}}** at
-**δ = {{printf "%g" .Delta}}** (granted: every planned step and the reserve; the run's budget
-was {{printf "%g" .EpsilonBudget}}{{if gt .EpsilonGranted .EpsilonBudget}}, **which charges counted after a restore exceed**{{end}}). Its ledger recorded charges that amount to ε = {{up .EpsilonSpent}}.
+**δ = {{printf "%g" .Delta}}** (this is the *granted* ε, which covers every planned step and the spare
+steps for crashes; the run's budget was {{printf "%g" .EpsilonBudget}}{{if gt .EpsilonGranted .EpsilonBudget}}, **which charges counted after a restore exceed**{{end}}).
+The steps that the run actually took amount to ε = {{up .EpsilonSpent}}, according to its ledger.
 
 In words: {{.InWords}}
 {{if .Membership}}
-These bounds are for this run alone, and come from the accountant's trade-off curve of the granted
-charges. By definition, {{.Definition}}
+These probabilities are for this run alone, and are computed for all granted steps.
+By the definition of (ε, δ), {{.Definition}}
 {{end}}
-| | |
+| detail | value |
 |---|---|
 | adjacency | {{.Adjacency}} |
 | unit | {{.Unit}} |
@@ -75,27 +76,29 @@ of both, and ε is the larger of their two costs.
 {{end}}{{with $phase.Restoration}}
 In {{$phase.Phase}}, {{.}}.
 {{end}}{{end}}
-Each {{.Protected}}'s contribution is a vector of integers whose norm is checked
-against Δ; the sum of contributions is exact; one Gaussian draw, sampled exactly
-on the same grid, is added to it once a step by the coordinator; each draw was
-charged in the ledger before anything noised left the coordinator's memory.
+In each step, every sampled {{.Protected}} contributes a vector of integers whose norm is at most Δ.
+The vectors are added up exactly, and the coordinator adds Gaussian noise of standard deviation σ,
+rounded to integers. The ledger records a charge for the step before the noised sum leaves the
+coordinator's memory. The reserve is the number of spare steps for crashes.
 {{with .Kinds}}
 Workers with {{len .}} kinds of device could take part ({{range $i, $k := .}}{{if $i}}, {{end}}{{$k}}{{end}}), which round
-differently: the bits are those of {{len .}} kinds. Within a step all contributions were computed
-on one kind, or it was drawn for each one by itself on which, so that the promise is the same.
-A repetition gives the same bits per kind only.
+differently. Each step was computed on one kind, or each contribution was assigned to a kind
+independently at random, so the guarantee is the same. The results may differ in their last bits
+from those of a run on one kind.
 {{end}}
-Besides:
+What else was computed from the images, and what the files hold:
 
 {{range .OtherUses}}- {{.}}
 {{end}}
 ` + sitesText + settingsText + checksText + `## What the statement covers
 
-It covers everything in this folder but the declared settings:
+ε covers everything in this folder except the settings that are declared public:
 {{if .Direct}}the classifier{{else}}the adapter, the {{or .Images "images"}}{{end}}, the
-pictures and the figures are computed from the released sums and from public
+pictures and the figures are computed from the noised sums and from public
 data{{if .EarlierAdapters}}, and from the earlier private adapters: **what those runs spent adds to this
 run's ε**, for the images that they were trained on. Their own statements say how much.{{else}} alone.{{end}}
+
+The guarantee has this scope and these limits:
 
 {{range .ThreatModel}}- {{.}}
 {{end}}
@@ -116,9 +119,9 @@ those figures are not covered.
 
     dploda ledger verify privacy.json --ledger ledger.export
 
-computes every figure above again, on any machine, from the exported ledger
-(in the run's private folder; a cluster's: 'dploda ledger export') and checks the hashes
-of the model's files. It prints the figures and does not read this text: compare.`))
+This command recomputes every figure above from the exported ledger, on any machine, and checks
+the hashes of the model's files. The export is in the run's private folder; on a cluster, get it with
+'dploda ledger export'. The command does not read this text, so compare the figures that it prints with those above.`))
 
 // Protected is what the promise is for, as the text calls it: "group" would be taken for
 // a group of people.
@@ -139,8 +142,8 @@ func (s *Statement) InWords() string {
 		question += ", rather than another one in its place"
 	}
 	return fmt.Sprintf("someone who has this folder, and even knows all the other images, wants to tell whether one %s %s. "+
-		"The best possible test %s. For guessing, both probabilities are equal. "+
-		"This compares the same %[1]s, present or absent: people in the data may still be told from others by what they have in common.", s.Protected(), question, s.Membership)
+		"The best possible test %s. A blind guess would detect it exactly as often as it raises a false alarm. "+
+		"This hides only the presence of one %[1]s: what many people in the data have in common can still show.", s.Protected(), question, s.Membership)
 }
 
 // Definition is what (ε, δ) means, in one sentence.

@@ -54,7 +54,7 @@ func (r *Report) judgement(runDir string) string {
 		return fmt.Sprintf("That is poor, and the images are the likely cause, not the classifier: %s. Looking at the images beside real ones, with 'dploda nearest', costs no ε. %s", cause, costly)
 	}
 	return fmt.Sprintf("That is poor, but the classifier may be the cause, not the generator: %s. This costs no ε: 'dploda retrain --run %s %s --out retrained'%s. "+
-		"The owner can measure the result with 'dploda accuracy --classifier retrained/%s'. Only if that is poor, too, is the generator to blame. %s",
+		"The owner can measure the result with 'dploda accuracy --classifier retrained/%s'. If the new classifier is poor too, the generator is to blame. %s",
 		cause, terminal.Quote(runDir), flags, r.retrainingTime(r.Classifiers[0]), RetrainedFile, costly)
 }
 

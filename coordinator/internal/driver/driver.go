@@ -192,7 +192,7 @@ func (d *Driver) benchmark(ctx context.Context, e core.Benchmark) ([]core.Event,
 func (d *Driver) Assign(e core.StartGeneration, a fleet.Assignment) ([]core.Event, error) {
 	waited := d.Idle
 	if waited {
-		d.Log.Info("the workers are ready, and compute")
+		d.Log.Info("the workers are ready")
 	}
 	if d.Idle = false; waited && d.broadcast == nil { // else its end is reported
 		d.Phase.Report("")

@@ -180,6 +180,6 @@ var (
 	SmallBase     = kind("there is time for a larger base, but it could not be loaded, or may not suit these images: name one", "base")
 	NoEncoderTime = kind("the run has no pre-trained encoder, which draws objects rather than textures: it needs more hours on this machine", "hours")
 	TooSmall      = kind("the images are too small for the encoder to draw objects: take a larger size", "size")
-	UsesEncoder   = kind("the guide uses the pre-trained encoder DINOv2, which must not have seen your images")
+	UsesEncoder   = kind("the guide uses the pre-trained encoder DINOv2, which must not have been trained on your images")
 	BadConfig     = kind("no config can be written: check the form of the options, such as a window of 0..4095, 0.5%..99.5%, minmax or dicom")
 )

@@ -46,7 +46,7 @@ var allowedCalls = map[string]string{
 	`internal/run/runner: s.Observer.Progress(p)`:                                                                                 "passes on what is listed here",
 	`internal/run/runner: s.Observer.Note(note)`:                                                                                  "tenths of a step, ten seconds apart at least: TestOnlyALongStepTellsHowFarItIs",
 	`internal/run/runner: s.log.Info(note)`:                                                                                       "tenths of a step, ten seconds apart at least: TestOnlyALongStepTellsHowFarItIs",
-	`internal/run/runner: w.obs.Note("the workers are ready, and compute")`:                                                       noImages,
+	`internal/run/runner: w.obs.Note("the workers are ready")`:                                                                    noImages,
 	`internal/run/runner: s.log.Info("stage ended", "stage", s.name, "seconds", math.Round(10*time.Since(s.began).Seconds())/10)`: "whole stages, in run.log, which has timestamps and stays with the owner",
 
 	// After a run.
@@ -88,7 +88,7 @@ var allowedCalls = map[string]string{
 	`coordinator: s.Log.Warn(note)`: "names the kinds of devices that the run was and is computed on",
 	`internal/cluster: log.Warn("other workers take over the job", "computed on", p.now, "from now on", to)`:                                                                                              "kinds of devices",
 	`internal/cluster: f.log.Warn("the workers could not be told that others take over", "cause", err)`:                                                                                                   "how workers are reached",
-	`coordinator/internal/driver: d.Log.Info("the workers are ready, and compute")`:                                                                                                                       noImages,
+	`coordinator/internal/driver: d.Log.Info("the workers are ready")`:                                                                                                                                    noImages,
 	`pipeline/sampling: obs.Note(filepath.Join(f.path, results.DatasetCardFile) + " is not as dploda wrote it, and stays: its counts of images may be out of date")`:                                      "the folder that the user named",
 	`pipeline/sampling: obs.Note(terminal.Harmless(fmt.Sprintf("kept %s that dploda would write otherwise, such as %s", terminal.Count(len(differ), strings.TrimSuffix(name, "s")+" file"), differ[0])))`: "names of synthetic images",
 	`coordinator: s.Log.Info(note)`:                 "names of sites, the relay's address and why it is not reached",

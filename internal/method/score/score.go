@@ -128,7 +128,7 @@ func (p *score) classNote() string {
 	n := p.run.Spec.NominalHeldOut()
 	noise := estimate(make([]float64, p.classDim), budgetOf(p.run).sigma(p.run), p.run.Classes)
 	if p.TestImages {
-		return fmt.Sprintf("the score counts the folder's test images, and a class needs about %.0f %s among them for its recall to be measured", noise.ByClass.MinUnits(), p.run.Counted())
+		return fmt.Sprintf("the score is measured on the folder's test images, where a class needs about %.0f %s for its recall to be measured", noise.ByClass.MinUnits(), p.run.Counted())
 	}
 	points := 100 * noise.Noise / float64(n)
 	text := fmt.Sprintf("the noise of the count on %s held-out %s moves an accuracy by up to %.2g points (one standard deviation), and a class needs about %.0f of them for its recall to be measured",

@@ -210,7 +210,7 @@ func TestOddClassNamesAreToldOf(t *testing.T) {
 	r := tinyRun(t)
 	for name, told := range map[string]bool{"benign": false, "Anna’s": false, "“benign”": true, "benign,": true} {
 		r.Spec.Data.ClassNames = []string{"a", name}
-		found := slices.ContainsFunc(forecast.Cautions(r.Plan), func(c string) bool { return strings.HasPrefix(c, "WARNING: "+name+" is the name") })
+		found := slices.ContainsFunc(forecast.Cautions(r.Plan), func(c string) bool { return strings.HasPrefix(c, "WARNING: the class name "+name+" includes") })
 		if found != told {
 			t.Errorf("%s: told of %v", name, found)
 		}

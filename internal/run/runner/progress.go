@@ -43,7 +43,7 @@ func (w *watcher) observe(p coordinator.Progress) {
 		w.obs.Note(p.Note)
 	}
 	if w.idle && !p.Idle && p.Workers > 0 {
-		w.obs.Note("the workers are ready, and compute")
+		w.obs.Note("the workers are ready")
 	}
 	w.note, w.idle = p.Note, p.Idle
 	epsilon, err := w.epsilon()

@@ -153,7 +153,7 @@ func TestStatementNamesEarlierRuns(t *testing.T) {
 		text, err := os.ReadFile(r.folder.Share("PRIVACY.md"))
 		must(t, err)
 		if !slices.Equal(s.EarlierAdapters, want) || strings.Contains(string(text), "the run began from public values") != (len(want) == 0) ||
-			strings.Contains(string(text), "released sums and from public\ndata alone") != (len(want) == 0) {
+			strings.Contains(string(text), "noised sums and from public\ndata alone") != (len(want) == 0) {
 			t.Errorf("on a base of %s the earlier adapters are %q:\n%s", made, s.EarlierAdapters, text)
 		}
 	}

@@ -203,7 +203,7 @@ func (d *draft) problems() (all problem.Notes) {
 		all = append(all, p)
 	}
 	if n := cmp.Or(d.cohort.Units, len(d.units)); 2*n < d.nominal || n > 2*d.nominal {
-		all = append(all, problem.NominalIsOff.Errorf("there are %s, and %d are declared: ε stays right, but steps, noise and all advice are for that many; give a nearer number with --nominal-size", terminal.Count(n, d.unitName()), d.nominal))
+		all = append(all, problem.NominalIsOff.Errorf("there are %s, and %d are declared: ε still holds, but the settings and the forecast assume the declared number; give a nearer number with --nominal-size", terminal.Count(n, d.unitName()), d.nominal))
 	}
 	if d.Public && d.found.TestImages == 0 {
 		all = append(all, problem.Aside.New("there is no held-out split: a run on public images scores its classifiers on one, so add test images, or leave out --public"))
@@ -216,7 +216,7 @@ func (d *Draft) Owner() string {
 	var b strings.Builder
 	f, whose := d.Found, ""
 	if !d.Spec.Data.Public {
-		whose = ", for the owner of the images alone (the config holds no count of it)"
+		whose = ", for the owner of the images alone (these counts are private, and are not in the config)"
 	}
 	fmt.Fprintf(&b, "%s%s:\n", f.Folder, whose)
 	fmt.Fprintf(&b, "  kind %s, %s %s, %s held out\n", f.Kind, terminal.Count(f.Images, "image"), f.Labelling(), terminal.Grouped(f.TestImages))

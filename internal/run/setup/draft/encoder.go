@@ -112,7 +112,7 @@ func (d *draft) addEncoder(ctx context.Context, a allocation) error {
 	d.tuned = d.settings.Clone()
 	d.settings.Guide.EncoderSteps = a.encoderSteps
 	d.notes = append(d.notes, problem.UsesEncoder.Errorf(
-		"the guide uses DINOv2 (%s), which must not have seen your images; %s images take %d steps each",
+		"the guide uses DINOv2 (%s), which must not have been trained on your images; each of the %s synthetic images is optimised with it for %d steps",
 		d.encoder.description, terminal.Grouped(a.images), a.encoderSteps))
 	return nil
 }

@@ -57,7 +57,7 @@ func (d *draft) aboutTrainedTestImages(train dataset.Dataset) (note, _ error) {
 		return nil, nil
 	}
 	copies := dataset.CountAmong(d.testImages, train)
-	found := fmt.Sprintf("the training images have copies of %s, which would flatter the score and pay twice", terminal.Count(copies, "test image"))
+	found := fmt.Sprintf("the training images have copies of %s, which would inflate the score and spend ε twice on them", terminal.Count(copies, "test image"))
 	switch {
 	case preflight.ManyCopies(copies, train.Len()):
 		return problem.Aside.New(found + ", so the score reads a held-out part of the training images instead"), nil

@@ -205,10 +205,10 @@ func (d *Draft) next(path, verdict string, register bool, run string) string {
 	}
 	b.WriteString("\nRead it, then:\n\n")
 	if register && !d.Spec.Data.Public {
-		fmt.Fprintf(&b, "  %s    # once: the budget of all runs on these images; this one takes all of it\n", admission.Registration(d.Spec))
+		fmt.Fprintf(&b, "  %s    # once: sets the budget of all runs on these images; this run takes all of it\n", admission.Registration(d.Spec))
 	}
 	quoted := terminal.Quote(path)
-	fmt.Fprintf(&b, "  dploda plan %s    # what it costs and gives, before an image is used\n", quoted)
+	fmt.Fprintf(&b, "  dploda plan %s    # forecasts noise, time and memory, and spends nothing\n", quoted)
 	fmt.Fprintf(&b, "  dploda "+run+"\n", quoted)
 	if len(d.Spec.Data.ClassNames) > 1 && d.Spec.Data.Attributes == nil {
 		fmt.Fprintf(&b, "\n%s\n", forecast.ConsiderDirect)

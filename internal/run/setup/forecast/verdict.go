@@ -89,7 +89,7 @@ func judgeClasses(r *runplan.Plan, signal float64) (verdict, advice string) {
 	case Weak:
 		return Weak, fmt.Sprintf("expect coarse images that teach a classifier less: for the noise to be small ε %g takes about %s", epsilon, needed(goodSignal))
 	}
-	return Good, "the noise is small in a class of average size, and larger in a smaller one" + unknowable
+	return Good, "the noise is small in a class of average size, but smaller classes get more" + unknowable
 }
 
 // JudgeClass is the verdict on a class of so many units. It is empty where no phase forecasts by class, and in a joint run.
@@ -127,7 +127,7 @@ func roundUp(x float64) int {
 const MinPerClass = 100
 
 // ConsiderDirect is for whoever is about to make images.
-const ConsiderDirect = "If a classifier is all you need, you can train it directly, in a fraction of the time (docs/evaluation.md#the-direct-classifier). Start with direct.kind: guide. On blood cells at ε 10 it had 97.3 %, and the direct CNN 87.3 %."
+const ConsiderDirect = "If a classifier is all you need, you can train it directly, in a fraction of the time (docs/evaluation.md#the-direct-classifier). Start with direct.kind: guide. On blood cells at ε 10, its accuracy is 97.3 %, against 87.3 % for direct.kind: cnn."
 
 // classSignal is that of the phase which decides what the images show; 0 where DP-SGD does.
 func classSignal(r *runplan.Plan) (signal float64) {
@@ -165,7 +165,7 @@ func Cautions(r *runplan.Plan) (list []string) {
 	return append(list, r.Base.Notes...)
 }
 
-const oddName = "WARNING: %s is the name of a class with all its signs, and is published so: around a name in data.class_names stand plain quotation marks or none, and behind one in a list of lines no comma"
+const oddName = "WARNING: the class name %s includes its punctuation, and will be published like that. In data.class_names, use only plain quotation marks, and put no comma after a name that is on a line of its own"
 
 // Hopeless is the warning of a config whose noise exceeds its signal, for its ε.
 const Hopeless = "WARNING: at ε %g the noise of this config exceeds what the images can teach: " +

@@ -56,7 +56,7 @@ func (d Data) Noise() *problem.Problem {
 	median := weights[(len(weights)-1)/2] * float64(d.Units.Len()) / float64(folder.Units.Len())
 	if verdict, advice := forecast.JudgeClass(d.Plan, median); verdict == forecast.Noisy {
 		return noiseProblem("the noise exceeds what half of the classes can teach",
-			fmt.Sprintf("one counts as %.0f %s; %s", median, d.Plan.Counted(), advice))
+			fmt.Sprintf("the median class counts as %.0f %s; %s", median, d.Plan.Counted(), advice))
 	}
 	return nil
 }
