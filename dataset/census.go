@@ -32,7 +32,11 @@ func (e *Examples) addIf(is bool, name string) {
 
 // Census decodes no image again.
 func (o *Opened) Census(units *Units) (c Census) {
-	tags, inSeries, unitOf := map[string]codec.Tags{}, map[string]bool{}, units.ofImages()
+	tags, inSeries, alone := map[string]codec.Tags{}, map[string]bool{}, make([]bool, o.Len())
+	for unit := range units.Len() {
+		images := units.Images(unit)
+		alone[images[0]] = len(images) == 1
+	}
 	for _, f := range o.dicom {
 		tags[f.file] = f.Tags
 	}
@@ -55,7 +59,7 @@ func (o *Opened) Census(units *Units) (c Census) {
 		c.Scouts.addIf(kind == codec.Localizer || kind == codec.ScreenSave || kind == codec.Segmentation, name)
 		c.BurnedIn.addIf(tags[name].BurnedIn, name)
 		c.Unstacked.addIf(unstacked, name)
-		c.Single.addIf(unstacked && len(units.Images(unitOf[i])) == 1, name)
+		c.Single.addIf(unstacked && alone[i], name)
 		flags = 0
 	}
 	return c

@@ -129,7 +129,7 @@ func (o *Opened) Whole(units *Units) (*Opened, *Units) {
 	if o.whole == nil {
 		return o, units
 	}
-	if units.copies != nil {
+	if units.withCopies != nil {
 		return o.whole, units.whole.WithoutCopies(o.whole)
 	}
 	return o.whole, units.whole
@@ -225,10 +225,13 @@ func (g Grouping) Identifiers(o *Opened) ([]string, error) {
 // ImageTags are the tags of one image.
 type ImageTags struct {
 	Stored     [16]byte   // as in Tags
-	Likenesses [][16]byte // as in Likenesses
+	Likenesses [][16]byte // as in Likenesses, and those of its mirror image
 }
 
 // TagsByImage returns the tags of each image.
 func (o *Opened) TagsByImage(key []byte) ([]ImageTags, error) {
-	return eachStored(o, func(p codec.Image) ImageTags { return ImageTags{storedTag(p, key), likenessesOf(p, key)} })
+	const mirrored = 2 // an orientation
+	return eachStored(o, func(p codec.Image) ImageTags {
+		return ImageTags{storedTag(p, key), append(likenessesOf(p, key), likenessesOf(p.Upright(mirrored), key)...)}
+	})
 }

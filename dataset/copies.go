@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"slices"
@@ -12,46 +13,106 @@ import (
 	"github.com/dploda/dploda/internal/format/terminal"
 )
 
-// WithoutCopies returns the units without those that equal an earlier one in all that a run reads: the pixels, labels
-// and regions of their images, in their order. One unit more in d therefore adds one unit or none, and changes no
-// other: docs/mechanism.md, "Exact copies". A blank unit is nobody's, and so no copy. The images keep their indices.
+// WithoutCopies returns one of all units that have the same pixels, or none of them if they differ in labels, regions or
+// the order of their images. One unit more in d therefore adds one unit, removes one or changes nothing:
+// docs/mechanism.md, "Exact copies". A blank unit is nobody's, and so no copy. The images keep their indices.
 func (u *Units) WithoutCopies(d Dataset) *Units {
-	distinct := *u
-	distinct.withCopies = u
-	distinct.images, distinct.starts, distinct.copies = nil, []uint32{0}, map[uint32]int{}
-	seen, dropped := map[[sha256.Size]byte]int{}, Examples{}
-	for unit, digest := range inOrder(u.Len(), func(unit int) [sha256.Size]byte { return digestOfUnit(d, u.Images(unit)) }) {
-		images := u.Images(unit)
-		original, isCopy := seen[digest]
-		if !isCopy || digest == [sha256.Size]byte{} {
-			seen[digest] = distinct.Len()
-			distinct.images = append(distinct.images, images...)
-			distinct.starts = append(distinct.starts, uint32(len(distinct.images)))
+	digests := u.digests(d)
+	first, disputed := map[digest]int{}, map[digest]bool{}
+	var repeated, contradicting Examples
+	original := make([]int, u.Len())
+	for unit, own := range digests {
+		earlier, isCopy := first[own.pixels]
+		if !isCopy || own.isBlank() {
+			first[own.pixels], original[unit] = unit, unit
 			continue
 		}
-		for _, image := range images {
-			distinct.copies[image] = original
-		}
-		dropped.addIf(true, nameIn(d, distinct.Images(original)[0])+" and "+nameIn(d, images[0]))
+		original[unit] = earlier
+		pair := nameIn(d, u.Images(earlier)[0]) + " and " + nameIn(d, u.Images(unit)[0])
+		agrees := own.all == digests[earlier].all
+		repeated.addIf(agrees, pair)
+		contradicting.addIf(!agrees && !disputed[own.pixels], pair)
+		disputed[own.pixels] = disputed[own.pixels] || !agrees
 	}
-	if dropped.Count > 0 {
-		distinct.remarks = append(slices.Clip(u.remarks), problem.CountedOnce.Errorf("exact copies count once, such as %s: that leaves %s of %s",
-			dropped.First, terminal.Grouped(distinct.Len()), terminal.Grouped(u.Len())))
+	distinct := u.keep(func(unit int) bool { return original[unit] == unit && !disputed[digests[unit].pixels] })
+	distinct.withCopies, distinct.originals, distinct.contradicting = u, pick(original, u.ofImages()), contradicting
+	if repeated.Count > 0 {
+		distinct.remark(problem.CountedOnce.Errorf("exact copies count once, such as %s: that leaves %s of %s",
+			repeated.First, terminal.Grouped(distinct.Len()), terminal.Grouped(u.Len())))
 	}
-	return &distinct
+	if contradicting.Count > 0 {
+		distinct.remark(problem.Mislabelled.Errorf("left out, since copies have other labels or regions: %s, such as %s",
+			terminal.Count(contradicting.Count, "unit"), contradicting.First))
+	}
+	return distinct
 }
 
-// digestOfUnit hashes all that a run reads of some images. It returns zeros if all of them are blank.
-func digestOfUnit(d Dataset, images []uint32) (digest [sha256.Size]byte) {
+// Contradicting counts the units that WithoutCopies has left out with all their copies.
+func (u *Units) Contradicting() Examples { return u.contradicting }
+
+// Apart returns the units of two data sets without those whose pixels are in both. If each has been through
+// WithoutCopies, one unit more in either adds or removes at most one unit of one of them.
+func Apart(train Dataset, trainUnits *Units, test Dataset, testUnits *Units) (_, _ *Units) {
+	ofTrain, ofTest := trainUnits.digests(train), testUnits.digests(test)
+	without := func(u *Units, own, others []unitDigest) *Units {
+		shared := map[digest]bool{}
+		for _, other := range others {
+			shared[other.pixels] = !other.isBlank()
+		}
+		return u.keep(func(unit int) bool { return !shared[own[unit].pixels] })
+	}
+	trained := without(trainUnits, ofTrain, ofTest)
+	if n := trainUnits.Len() - trained.Len(); n > 0 {
+		trained.remark(problem.Aside.Errorf("left out of training and score, since both splits have a copy: %s", terminal.Count(n, "image")))
+	}
+	return trained, without(testUnits, ofTest, ofTrain)
+}
+
+// keep is Select with all that is known of the grouping.
+func (u *Units) keep(accept func(unit int) bool) *Units {
+	kept, some := *u, u.Select(accept)
+	kept.images, kept.starts = some.images, some.starts
+	return &kept
+}
+
+func (u *Units) remark(note error) { u.remarks = append(slices.Clip(u.remarks), note) }
+
+type digest = [sha256.Size]byte
+
+// unitDigest hashes the images of a unit. It is zero if all of them are blank.
+type unitDigest struct {
+	pixels digest // whatever their order
+	all    digest // that a run reads of them
+}
+
+func (d unitDigest) isBlank() bool { return d == unitDigest{} }
+
+func (u *Units) digests(d Dataset) []unitDigest {
+	all := make([]unitDigest, u.Len())
+	for unit, of := range inOrder(u.Len(), func(unit int) unitDigest { return digestOfUnit(d, u.Images(unit)) }) {
+		all[unit] = of
+	}
+	return all
+}
+
+func digestOfUnit(d Dataset, images []uint32) unitDigest {
 	c, h, w := d.Shape()
-	if !slices.ContainsFunc(images, func(i uint32) bool { return !isBlank(codec.Image{C: c, H: h, W: w, Pix: d.Image(int(i))}) }) {
-		return digest
-	}
-	sum := sha256.New()
+	all, blank := sha256.New(), true
+	var each [][]byte
 	for _, i := range images {
-		writeExample(sum, d, int(i))
+		pixels := d.Image(int(i))
+		blank = blank && isBlank(codec.Image{C: c, H: h, W: w, Pix: pixels})
+		sum := sha256.Sum256(pixels)
+		each = append(each, sum[:])
+		all.Write(sum[:])
+		all.Write(words("labels", labelsOf(d, int(i))...))
+		hashAnnotation(all, d, int(i))
 	}
-	return [sha256.Size]byte(sum.Sum(nil))
+	if blank {
+		return unitDigest{}
+	}
+	slices.SortFunc(each, bytes.Compare)
+	return unitDigest{sha256.Sum256(slices.Concat(each...)), digest(all.Sum(nil))}
 }
 
 func nameIn(d Dataset, image uint32) string {

@@ -30,47 +30,77 @@ func TestCopiesAreCountedBetweenUnits(t *testing.T) {
 	}
 }
 
-// Wherever a unit is inserted among copies, other labels and blank images, the run reads all that it read before, and at most that unit more.
-func TestOneUnitAmongCopiesAddsAtMostItself(t *testing.T) {
+// Among copies, other labels, blank images and two splits, one unit more adds or removes at most one unit that is read,
+// and no pixels are read twice.
+func TestOneUnitAmongCopiesChangesAtMostOne(t *testing.T) {
 	type example struct{ shade, label int }
-	read := func(units [][]example) map[string]int {
-		var pixels []uint8
-		var labels []uint16
-		var unitOf []uint32
-		for unit, examples := range units {
-			for _, e := range examples {
-				pixels, labels, unitOf = append(pixels, 0, uint8(e.shade)), append(labels, uint16(e.label)), append(unitOf, uint32(unit))
+	type unit struct {
+		split    int
+		examples []example
+	}
+	read := func(units []unit) map[string]int {
+		var sets [2]Dataset
+		var distinct [2]*Units
+		for split := range sets {
+			pixels, labels, unitOf := []uint8{0, 0}, []uint16{0}, []uint32{0} // no set is empty
+			for _, u := range units {
+				number := uint32(len(labels))
+				for _, e := range u.examples {
+					if u.split == split {
+						pixels, labels, unitOf = append(pixels, 0, uint8(e.shade)), append(labels, uint16(e.label)), append(unitOf, number)
+					}
+				}
 			}
-		}
-		m, err := NewMemory(1, 1, 2, ab, pixels, labels)
-		if err != nil {
-			t.Fatal(err)
-		}
-		distinct, all := Grouped(unitOf).WithoutCopies(m), map[string]int{}
-		for unit := range distinct.Len() {
-			var examples []example
-			for _, i := range distinct.Images(unit) {
-				examples = append(examples, example{int(m.Image(int(i))[1]), m.Label(int(i))})
+			m, err := NewMemory(1, 1, 2, ab, pixels, labels)
+			if err != nil {
+				t.Fatal(err)
 			}
-			all[fmt.Sprint(examples)]++
+			sets[split], distinct[split] = m, Grouped(unitOf).WithoutCopies(m)
+		}
+		distinct[0], distinct[1] = Apart(sets[0], distinct[0], sets[1], distinct[1])
+		all, seen := map[string]int{}, map[string]bool{}
+		for split, m := range sets {
+			for number := range distinct[split].Len() {
+				u, shades := unit{split: split}, []int{}
+				for _, i := range distinct[split].Images(number) {
+					shades = append(shades, int(m.Image(int(i))[1]))
+					u.examples = append(u.examples, example{shades[len(shades)-1], m.Label(int(i))})
+				}
+				pixels := fmt.Sprint(slices.Sorted(slices.Values(shades)))
+				if seen[pixels] && slices.Max(shades) > 0 {
+					t.Fatalf("%s is read twice of %v", pixels, units)
+				}
+				seen[pixels] = true
+				all[fmt.Sprint(u)]++
+			}
 		}
 		return all
 	}
-	r := rand.New(rand.NewPCG(1, 2))
-	for range 500 {
-		units := make([][]example, 2+r.IntN(12))
-		for unit := range units {
+	r, outcomes := rand.New(rand.NewPCG(1, 2)), map[int]bool{}
+	for range 1000 {
+		units := make([]unit, 2+r.IntN(12))
+		for i := range units {
+			units[i].split = r.IntN(2)
 			for range 1 + r.IntN(2) {
-				units[unit] = append(units[unit], example{r.IntN(3), r.IntN(2)})
+				units[i].examples = append(units[i].examples, example{r.IntN(3), r.IntN(2)})
 			}
 		}
 		at := r.IntN(len(units))
-		want, own := read(slices.Delete(slices.Clone(units), at, at+1)), fmt.Sprint(units[at])
-		if isBlank := !slices.ContainsFunc(units[at], func(e example) bool { return e.shade > 0 }); isBlank || want[own] == 0 {
-			want[own]++
+		change := read(units)
+		for u, n := range read(slices.Delete(slices.Clone(units), at, at+1)) {
+			change[u] -= n
 		}
-		if got := read(units); !maps.Equal(got, want) {
-			t.Fatalf("with unit %d of %v: %v, want %v", at, units, got, want)
+		maps.DeleteFunc(change, func(_ string, n int) bool { return n == 0 })
+		net := 0
+		for _, n := range change {
+			net += n
 		}
+		if len(change) > 1 || net*net > 1 {
+			t.Fatalf("unit %d of %v changes %v", at, units, change)
+		}
+		outcomes[net] = true
+	}
+	if len(outcomes) != 3 {
+		t.Errorf("the units that were read changed only by %v", outcomes)
 	}
 }

@@ -65,7 +65,7 @@ func (now Inventory) AddedSince(then Inventory) (added []int) {
 // Images that were drawn by code stay as they are.
 func Without(d Dataset, units *Units, images []int) (Dataset, *Units) {
 	o, ok := d.(*Opened)
-	if !ok || len(images) == 0 {
+	if !ok {
 		return d, units
 	}
 	var kept []int

@@ -14,10 +14,12 @@ type Units struct {
 	images []uint32 // unit after unit, each in ascending order
 	starts []uint32 // of each unit in images, and the end of the last
 
-	// copies gives, for each image of a unit that WithoutCopies has dropped, the unit that stands for it.
-	copies     map[uint32]int
-	withCopies *Units // before WithoutCopies
-	whole      *Units // of the whole folder, if these are a cohort's
+	// These three are set by WithoutCopies.
+	withCopies    *Units
+	originals     []int // for each image, the first of withCopies that has its unit's pixels
+	contradicting Examples
+
+	whole *Units // of the whole folder, if these are a cohort's
 
 	declared bool          // by a Grouping
 	remarks  problem.Notes // what their owner should look at
@@ -72,12 +74,12 @@ func (u *Units) largest() (images int) {
 	return images
 }
 
-// ofImages is each image's unit.
+// ofImages is each image's unit. After WithoutCopies, a unit and its copies share a number.
 func (u *Units) ofImages() []int {
-	of := make([]int, len(u.images)+len(u.copies))
-	for image, unit := range u.copies {
-		of[image] = unit
+	if u.withCopies != nil {
+		return u.originals
 	}
+	of := make([]int, len(u.images))
 	for unit := range u.Len() {
 		for _, image := range u.Images(unit) {
 			of[image] = unit

@@ -11,7 +11,7 @@ import (
 // Balance is what is left of a domain's budget, for people. The ledger decides on each run itself.
 type Balance struct {
 	// Epsilon bounds that of any run which the domain admits, at the domain's δ. A run comes closest
-	// to it if it samples like those that left it.
+	// to it if it samples like those that left it. In a domain that is used up, it is Fits.
 	Epsilon float64
 	// Fraction is the same as a part of the budget's μ², or of the limit of a Rényi filter.
 	Fraction float64
@@ -19,6 +19,10 @@ type Balance struct {
 	// can take. It is far below Epsilon after a run that sampled few units: only one like it can use its spare charges.
 	Fits float64
 }
+
+// usedUp is the part of a budget's ε below which Balance.Fits counts as nothing. The few spare charges of a sampled run
+// would still look like most of the budget, though they teach no model anything.
+const usedUp = 0.01
 
 // Left returns the balance of a domain with a finite budget.
 func Left(view ledger.View, d ledger.DomainView) (Balance, error) {
@@ -52,6 +56,9 @@ func Left(view ledger.View, d ledger.DomainView) (Balance, error) {
 		least = min(least, e)
 	}
 	fits, err := epsilon(gaussian, delta, d.Register.Adjacency)
+	if fits < usedUp*d.Budget.Epsilon() {
+		least = min(fits, least)
+	}
 	return Balance{least, mu2Of(least, delta) / mu2Of(d.Budget.Epsilon(), delta), min(fits, least)}, err
 }
 

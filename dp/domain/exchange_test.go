@@ -104,6 +104,16 @@ func TestWhatIsOfferedFits(t *testing.T) {
 	s.must(s.admission(2, plain.at(t, 0.99*left.Fits)...))
 }
 
+func TestAUsedUpDomainOffersNoSpareCharges(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, eightAtFive, ledger.AddRemove)
+	s.must(s.admission(1, shape{{"finetune", 0.001, 0, 20}}.at(t, 8)...))
+	s.abandon(1, 7.9)
+	if left, err := Left(s.m.View(), s.domain()); err != nil || left.Epsilon > 0.1 || left.Fraction > 0.01 {
+		t.Errorf("%+v is left, %v", left, err)
+	}
+}
+
 // A first run takes the whole budget. What it has not spent when it is closed goes to the next, in
 // a new domain and in a stored one.
 func TestWhatIsUnspentStaysUsable(t *testing.T) {

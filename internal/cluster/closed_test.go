@@ -9,6 +9,7 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/replica/jobs"
 	"github.com/dploda/dploda/internal/run/evaluate/retrain"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 
@@ -58,6 +59,65 @@ func TestAJobWhoseRunWasClosedGivesAModelWithoutItsImages(t *testing.T) {
 	if report.Steps < 3 || report.StepsPlanned != planned || report.SyntheticImages != 4 {
 		t.Error(report.Summary("run"))
 	}
+}
+
+func TestAJobEndsWithoutItsScoreIfAnImageIsErasedAfterItsTraining(t *testing.T) {
+	testtier.Need(t, "runs a job on a cluster")
+	t.Parallel()
+	s := newTestSite(t)
+	s.coordinator("c1", nil)
+	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
+	s.register()
+	images := s.images(20)
+	j := s.submitWorkers(jobs.ID{1}, images, absolute(t, testBase), 2, "score: {held_out: 0.4, epsilon: 3}\nworkers: {count: 1, threads: 1}")
+	id := j.Job.String()
+	phases := func() []ledger.PhaseView {
+		if runs := must(ledger.Verify(must(ledger.Import(must(s.client.Ledger(t.Context())))))).Runs; len(runs) > 0 {
+			return runs[0].Phases
+		}
+		return make([]ledger.PhaseView, 2)
+	}
+	s.worker("w1", images)
+	s.eventually("it has trained", func() bool { return phases()[0].Commits == 2 })
+	must(s.client.Stop(t.Context(), id))
+	s.eventually("the job is stopped", func() bool { return s.job(j.Job).State.Ended() })
+	if phases()[1].Commits > 0 {
+		t.Skip("it was scored before it stopped")
+	}
+	if err := os.Remove(filepath.Join(images, "train/dark/3.png")); err != nil {
+		t.Fatal(err)
+	}
+	must(s.client.Start(t.Context(), id))
+	s.eventually("the job is started", func() bool { return s.job(j.Job).State != jobs.StoppedAt })
+	if report := must(retrain.ReadReport(s.results(j))); report.SyntheticImages != 4 || phases()[1].Charges > 0 {
+		t.Error(report.Summary("run"))
+	}
+}
+
+func TestANewWorkerJoinsAJobWhoseFolderHasGrownMeanwhile(t *testing.T) {
+	testtier.Need(t, "runs a job on a cluster")
+	t.Parallel()
+	s := newTestSite(t)
+	s.coordinator("c1", nil)
+	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
+	s.register()
+	images, others := s.images(20), s.images(21)
+	s.submit(images, absolute(t, testBase), 2000)
+	released := func() int {
+		if p := s.status().Job; p != nil && p.Stage == "finetune" {
+			return p.Done
+		}
+		return 0
+	}
+	first := s.worker("w1", images)
+	s.eventually("steps are released", func() bool { return released() > 0 })
+	first.stop()
+	if err := os.Rename(filepath.Join(others, "train/bright/0.png"), filepath.Join(images, "train/bright/00.png")); err != nil {
+		t.Fatal(err)
+	}
+	before := released()
+	s.worker("w2", images)
+	s.eventually("more steps are released", func() bool { return released() > before+2 })
 }
 
 func TestAJobGoesOnOnceItsFolderIsMendedThoughItHasGrown(t *testing.T) {

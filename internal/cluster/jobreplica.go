@@ -155,8 +155,8 @@ func (r *jobReplica) adopt(ctx context.Context, folder *rundir.Folder, stage str
 var _ crew.Verifier = (*jobReplica)(nil)
 
 // RequireProof implements crew.Verifier.
-func (r *jobReplica) RequireProof(challenge []byte, digests [][32]byte) {
-	r.briefing.admission = &natsfleet.Admission{Challenge: challenge, Digests: digests}
+func (r *jobReplica) RequireProof(challenge []byte, admit crew.Admit) {
+	r.briefing.admission = &natsfleet.Admission{Challenge: challenge, Admit: admit}
 }
 
 var _ crew.Sharer = (*jobReplica)(nil)

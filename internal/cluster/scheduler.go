@@ -148,7 +148,7 @@ func (s *scheduler) handleFailure(ctx context.Context, j jobs.Job, err error, se
 	}
 	leads := s.leads()
 	if !isDiskError(err) && !endsSoon(server) {
-		lacksInputs := s.attempt.fail(sentence(err), unreadable(s.data.folderOf(j)) != nil)
+		lacksInputs := s.attempt.fail(err, unreadable(s.data.folderOf(j)) != nil)
 		if leads && !lacksInputs {
 			s.endJob(ctx, j.Job, jobs.Failed, sentence(fmt.Errorf("coordinator %s: %w", s.id.Name, err)))
 			return

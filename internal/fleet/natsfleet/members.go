@@ -33,6 +33,7 @@ type member struct {
 	prekeys       []wire.Prekey // not used yet, ascending
 	newest        uint64        // index of the newest prekey that came
 
+	job       []byte                          // from Admission.Admit, once it has answered its challenge
 	challenge *wire.Challenge                 // not yet answered; the member gets nothing else meanwhile
 	inquiries map[[32]byte]chan<- *wire.Proof // by nonce
 	gone      chan struct{}                   // closed when it is dropped
@@ -196,8 +197,11 @@ func (f *Fleet) hello(name, session string, signed *wire.Signed, header nats.Hea
 
 func (f *Fleet) sendJob(m *member) {
 	body := f.o.Job
-	if m.peer.SamplingOnly {
+	switch {
+	case m.peer.SamplingOnly:
 		body = f.o.SamplingJob
+	case m.job != nil:
+		body = m.job
 	}
 	f.tell(m, &wire.Job{Run: f.o.Run, BeatEvery: uint32(f.o.BeatEvery.Milliseconds()), Body: body})
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"slices"
 
 	"github.com/dploda/dploda/internal/network/seal"
 	"github.com/dploda/dploda/internal/network/wire"
@@ -12,8 +11,9 @@ import (
 
 // Admission is the proof of possession that a private job asks of its workers.
 type Admission struct {
-	Challenge []byte     // public: tells worker.Options.Digest what to read
-	Digests   [][32]byte // secret: what Digest may return for the right images; they are never sent
+	Challenge []byte // public: tells worker.Options.Digest what to read
+	// Admit returns what a worker gets in place of Options.Job, if it proves a right digest. Digests are never sent.
+	Admit func(proves func(digest [32]byte) bool) (job []byte, ok bool)
 }
 
 func (f *Fleet) newChallenge(body []byte, inquiry bool) *wire.Challenge {
@@ -40,11 +40,17 @@ func (f *Fleet) hearProof(m *member, p *wire.Proof) {
 	if m.challenge == nil {
 		return
 	}
-	if err := (Response{m.keys, m.challenge.Nonce, p}).Verify(f.o.Admission.Digests...); err != nil {
+	r := Response{m.keys, m.challenge.Nonce, p}
+	if err := r.Err(); err != nil {
 		f.reject(m, err.Error())
 		return
 	}
-	m.challenge = nil
+	job, ok := f.o.Admission.Admit(r.proves)
+	if !ok {
+		f.reject(m, errOtherImages.Error()+". If both folders have grown alike, its next attempts will succeed")
+		return
+	}
+	m.challenge, m.job = nil, job
 	f.sendJob(m)
 }
 
@@ -70,13 +76,17 @@ func (r Response) Err() error {
 	return nil
 }
 
-// Verify returns nil if the worker holds the images with one of these digests.
-func (r Response) Verify(digests ...[32]byte) error {
-	proven := func(digest [32]byte) bool { return r.keys.Verify(digest, r.nonce, r.proof) }
-	if err := r.Err(); err != nil || slices.ContainsFunc(digests, proven) {
+func (r Response) proves(digest [32]byte) bool { return r.keys.Verify(digest, r.nonce, r.proof) }
+
+var errOtherImages = errors.New("this worker's images or their units are not the coordinator's: " +
+	"every worker must read the same data, in files of the same names")
+
+// Verify returns nil if the worker holds the images with this digest.
+func (r Response) Verify(digest [32]byte) error {
+	if err := r.Err(); err != nil || r.proves(digest) {
 		return err
 	}
-	return errors.New("this worker's images or their units are not the coordinator's: every worker must read the same data, in files of the same names. If the folder has grown since the job last started, stop the job and start it again")
+	return errOtherImages
 }
 
 // Inquire challenges one worker for the images of a future job, without affecting its membership.

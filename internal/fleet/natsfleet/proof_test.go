@@ -17,7 +17,8 @@ var imagesDigest = [32]byte{42}
 
 func newGuardedSite(t *testing.T) *site {
 	return newSite(t, func(o *natsfleet.Options) {
-		o.Admission = &natsfleet.Admission{Challenge: []byte("images"), Digests: [][32]byte{{0xff}, imagesDigest}}
+		admit := func(proves func([32]byte) bool) ([]byte, bool) { return o.Job, proves(imagesDigest) }
+		o.Admission = &natsfleet.Admission{Challenge: []byte("images"), Admit: admit}
 	})
 }
 

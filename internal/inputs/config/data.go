@@ -117,8 +117,8 @@ type Data struct {
 	// UnitArray names the numpy array, such as patient_id, that holds the unit of each training image.
 	UnitArray string `yaml:"unit_array,omitempty"`
 
-	// Copies may be once, which init writes: units that are equal in all that a run reads of them then count as one.
-	// Without it each is a unit with its own ε.
+	// Copies may be once, which init writes: units with equal pixels then count as one, and as none if their labels,
+	// regions or splits differ. Otherwise each copy is a unit with its own ε.
 	Copies string `yaml:"copies,omitempty"`
 
 	// NominalSize is the declared number of private images or, if they are grouped, of units. It sets the sampling rate

@@ -1,6 +1,11 @@
 package config
 
-import "math"
+import (
+	"math"
+	"path"
+	"path/filepath"
+	"strings"
+)
 
 // Score releases noisy counts, by class, of the real units that the run's classifier gets right and
 // wrong. No phase trains on these units.
@@ -85,4 +90,34 @@ func (r *RunSpec) checkParts(c *checker) {
 	}
 	c.require("finetune.batch", r.Nominal() == r.Data.NominalSize || r.Finetune.Batch <= r.Nominal(),
 		"must be at most the %d %s that data_share and score leave of data.nominal_size, not %d", r.Nominal(), r.Data.counted(), r.Finetune.Batch)
+}
+
+// ParallelObstacle says why neighbouring data sets can differ in both the scored units and the others; "" if they cannot.
+func (r *RunSpec) ParallelObstacle() string {
+	switch {
+	case r.Privacy.Adjacency == ReplaceOne:
+		return "a training unit may be replaced by a scored one"
+	case r.Score.TestImages && r.Data.Grouped():
+		return "a unit may have both training and test images"
+	case r.Score.TestImages && trainsInTestFolder(r.Data.Split):
+		return "data.split.train lies within data.split.test"
+	}
+	return ""
+}
+
+// trainsInTestFolder need not look the other way: training skips a test folder within its own.
+func trainsInTestFolder(s Split) bool {
+	for folder := path.Clean(filepath.ToSlash(s.Train)); folder != path.Dir(folder); folder = path.Dir(folder) {
+		for _, pattern := range s.Test {
+			if matches, _ := path.Match(pattern, folder); matches || strings.EqualFold(pattern, folder) { // the config has checked the pattern
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// SplitsApart reports whether the run leaves out the images that are in both splits, as its parallel score needs.
+func (r *RunSpec) SplitsApart() bool {
+	return r.Data.Copies == CopiesOnce && r.ScoresTestImages() && r.Score.Parallel && r.ParallelObstacle() == ""
 }

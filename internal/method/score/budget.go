@@ -2,11 +2,7 @@ package score
 
 import (
 	"math"
-	"path"
-	"path/filepath"
-	"strings"
 
-	"github.com/dploda/dploda/dp/account"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase"
 )
@@ -25,7 +21,7 @@ func inSequence(c *config.Score) budget { return budget{c.Epsilon, 1, false} }
 func inParallel(r *phase.Run) budget { return budget{0.98 * r.Spec.Privacy.Epsilon, 4, true} }
 
 func budgetOf(r *phase.Run) budget {
-	if r.Spec.Score.Parallel && obstacle(r) == "" {
+	if r.Spec.Score.Parallel && r.Spec.ParallelObstacle() == "" {
 		return inParallel(r)
 	}
 	return inSequence(r.Spec.Score)
@@ -37,31 +33,6 @@ func inSequenceEpsilon(r *phase.Run) float64 {
 		return 0
 	}
 	return r.Spec.Score.Epsilon
-}
-
-// obstacle says why neighbouring data sets can differ in both the scored units and the others; "" if they cannot.
-func obstacle(r *phase.Run) string {
-	switch {
-	case r.Adjacency() != account.AddRemove:
-		return "a training unit may be replaced by a scored one"
-	case r.Spec.Score.TestImages && r.Spec.Data.Grouped():
-		return "a unit may have both training and test images"
-	case r.Spec.Score.TestImages && trainsInTestFolder(r.Spec.Data.Split):
-		return "data.split.train lies within data.split.test"
-	}
-	return ""
-}
-
-// trainsInTestFolder need not look the other way: training skips a test folder within its own.
-func trainsInTestFolder(s config.Split) bool {
-	for folder := path.Clean(filepath.ToSlash(s.Train)); folder != path.Dir(folder); folder = path.Dir(folder) {
-		for _, pattern := range s.Test {
-			if matches, _ := path.Match(pattern, folder); matches || strings.EqualFold(pattern, folder) { // the config has checked the pattern
-				return true
-			}
-		}
-	}
-	return false
 }
 
 func (b budget) noiseMultiplier(r *phase.Run) (float64, error) {

@@ -106,7 +106,7 @@ func (p *score) Forecast() (f phase.Forecast) {
 	if p.Mechanisms[0].Parallel {
 		f.Summary = "score: in parallel, on units of its own; it has nearly all of each ε below in the place of score.epsilon, and takes none from the other phases"
 	} else if p.run.Spec.Score.Parallel {
-		f.Notes = []string{"despite score.parallel the score is composed in sequence, at score.epsilon, because " + obstacle(p.run)}
+		f.Notes = []string{"despite score.parallel the score is composed in sequence, at score.epsilon, because " + p.run.Spec.ParallelObstacle()}
 	}
 	if p.run.Spec.SharesScore() {
 		f.Notes = append(f.Notes, "the score is one count over all sites, so each waits for the others' images and classifiers")

@@ -40,6 +40,9 @@ func ChallengeKey(dataKey []byte) [32]byte {
 
 // A Verifier is a Replica that admits only workers that prove that they hold a run's private images.
 type Verifier interface {
-	// RequireProof is called before Fleet, with an encoded Challenge and the secret digests that answer it.
-	RequireProof(challenge []byte, digests [][32]byte)
+	// RequireProof is called before Fleet, with an encoded Challenge.
+	RequireProof(challenge []byte, admit Admit)
 }
+
+// Admit returns the encoded Job for a worker whose answer proves one of the digests that it accepts. It must not block.
+type Admit = func(proves func(digest [32]byte) bool) (job []byte, ok bool)

@@ -14,7 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/run/runner/rundata"
 )
 
-// stageFunc carries a stage out. It keeps partial results in the store, and must mark the stage as done.
+// stageFunc carries a stage out. It keeps partial results in the store, and marks the stage as done.
 type stageFunc func(context.Context, *parts.Store) error
 
 // executor is where a run is carried out: on this machine (local), or on one coordinator of a

@@ -18,6 +18,7 @@ import (
 	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/internal/run/runner/rundata"
 	"github.com/dploda/dploda/internal/run/runplan"
+	"github.com/dploda/dploda/internal/run/statedir"
 )
 
 // storedIdentity returns the identity of a run that has begun, and nil for a new one.
@@ -47,22 +48,33 @@ func followIdentity(s *session, id *rundir.Identity) error {
 func draftIdentity(resolved *runplan.Plan, data *rundata.Data) *rundir.Identity {
 	key := make([]byte, 32)
 	rand.Read(key)
-	return &rundir.Identity{
-		DataKey:         key,
-		Fingerprint:     data.Train.Fingerprint(key),
-		TestFingerprint: data.Scored.Fingerprint(key),
-		Inventory:       data.Train.Inventory(key),
-		TestInventory:   data.Scored.Inventory(key),
-		Base:            runplan.BaseDigest(resolved.Base) + resolved.EncoderHash(),
-		EncoderSettings: resolved.Encoder.Settings(),
-		Kinds:           slices.Sorted(slices.Values(resolved.Spec.Workers.Kinds)),
-		Contributions:   task.Version,
-		Headroom:        true,
-		Checks:          resolved.Spec.Data.EnforcedChecks(),
-		UnitCoins:       resolved.Spec.Guide != nil || resolved.Spec.Direct.IsGuide(),
+	id := data.Describe(key)
+	id.Base = runplan.BaseDigest(resolved.Base) + resolved.EncoderHash()
+	id.EncoderSettings = resolved.Encoder.Settings()
+	id.Kinds = slices.Sorted(slices.Values(resolved.Spec.Workers.Kinds))
+	id.Contributions = task.Version
+	id.Headroom = true
+	id.Checks = resolved.Spec.Data.EnforcedChecks()
+	id.UnitCoins = resolved.Spec.Guide != nil || resolved.Spec.Direct.IsGuide()
+	id.PostProcessOnWorkers = resolved.Spec.Sites == nil
+	return id
+}
 
-		PostProcessOnWorkers: resolved.Spec.Sites == nil,
+// asBegun returns those of the images that the run began with, or nil if one of them is gone or changed.
+func asBegun(s *session, id *rundir.Identity, data *rundata.Data) *rundata.Data {
+	if begun := data.AsBegun(id); begun != nil || id.Inventory != nil {
+		return begun
 	}
+	run, known := s.exec.recorded(id)
+	state, err := s.exec.stateDir()
+	if !known || err != nil {
+		return nil
+	}
+	key, versions, err := statedir.ReadTags(state, []ledger.VersionID{run.Admit.Version})
+	if err != nil {
+		return nil
+	}
+	return data.AsTagged(id, key, versions[run.Admit.Version].Tags)
 }
 
 func storeIdentity(folder *rundir.Folder, id *rundir.Identity) error {
@@ -78,8 +90,8 @@ func errOtherImages(id *rundir.Identity, source rundata.Source, beginAnew string
 	if source.Spec.Data.Annotations != nil {
 		what = "the images, their masks or boxes, or their units,"
 	}
-	return fmt.Errorf("%s are not those that this run began with; %s. %s",
-		what, remedyForOtherImages(id, source, beginAnew), stored.MisreadRemedy)
+	return fmt.Errorf("%s %w; %s. %s",
+		what, ErrImagesChanged, remedyForOtherImages(id, source, beginAnew), stored.MisreadRemedy)
 }
 
 // checkSameBase refuses another base or encoder than the run began with.

@@ -23,11 +23,17 @@ import (
 type verifier struct {
 	crew.Replica
 	challenge []byte
-	digest    [32]byte
+	admit     crew.Admit
 }
 
-func (v *verifier) RequireProof(challenge []byte, digests [][32]byte) {
-	v.challenge, v.digest = challenge, digests[0]
+func (v *verifier) RequireProof(challenge []byte, admit crew.Admit) {
+	v.challenge, v.admit = challenge, admit
+}
+
+// job returns what a worker with a digest is sent, or nil.
+func (v *verifier) job(digest [32]byte) []byte {
+	job, _ := v.admit(func(d [32]byte) bool { return d == digest })
+	return job
 }
 
 func TestTheProofCoversTheTestImages(t *testing.T) {
@@ -50,7 +56,7 @@ func TestTheProofCoversTheTestImages(t *testing.T) {
 		must(t, err)
 		coordinators, err := rundata.ImageCheck{Spec: spec, Folder: r.opts.Data}.Digest(c.Key)
 		must(t, err)
-		if (workers == v.digest) != want || (coordinators == v.digest) != want {
+		if (v.job(workers) != nil) != want || workers != coordinators {
 			t.Errorf("with %d of 30 test images, acceptance should be %v", n, want)
 		}
 	}

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -8,13 +9,21 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/format/owner"
 	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/phase/parts"
+	"github.com/dploda/dploda/pipeline/results"
 )
 
 // This file decides whether a run needs its private images. Only a private step does: the model, the
 // synthetic images and the statement follow from released values.
 
-// ErrImagesNeeded is in the chain of an error that ends a run at its score, for lack of its images.
-var ErrImagesNeeded = errors.New("only the score is left, which reads the held-out images")
+var (
+	// ErrImagesNeeded is in the chain of an error that ends a run at its score, for lack of its images.
+	ErrImagesNeeded = errors.New("only the score is left, which reads the held-out images")
+	// ErrImagesChanged is in the chain of one that says that the folder was read, and lacks some of the run's images.
+	ErrImagesChanged = errors.New("are not those that this run began with")
+)
 
 // need says when a run next reads its images.
 type need int
@@ -40,7 +49,7 @@ func needOfImages(s *session, id *rundir.Identity) need {
 		}
 		fitted = phaseOf(s.Plan, run.Phases[run.Current()].Mechanism.Phase).HeldOut()
 	}
-	if fitted && !s.folder.Done(stageClassifier) {
+	if fitted {
 		return needLater
 	}
 	return needNow
@@ -62,6 +71,29 @@ func adviseClosing(err error, s *session, id *rundir.Identity) error {
 		Public: private.Public + advice, Summary: private.Summary + advice, Detail: private.Detail + advice,
 		Cause: private.Cause,
 	}
+}
+
+const unscoredAdvice = "share/ is whole but for the score, whose images are not as they were. Bring them back and " +
+	"start the run again for the score, or give it up, and free its budget, with "
+
+// reportUnscored writes the statement and the report of a run whose score lacks its images. It marks no stage and
+// leaves the run open, so that the score can follow if the images come back.
+func reportUnscored(ctx context.Context, p *prepared, workers *workerPool, s *samples) (*results.Report, error) {
+	unscored := withoutPhases(p, func(own phase.Phase) bool { return own.About().HeldOut() })
+	var rep *results.Report
+	err := p.exec.once(ctx, p.folder, rundir.StageReport, func(ctx context.Context, partial *parts.Store) (err error) {
+		rep, err = writeReport(ctx, unscored, &dispatcher{workers, partial, p.folder, p.obs}, s, evaluation{})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	run, _ := p.exec.recorded(p.identity)
+	p.obs.Note(unscoredAdvice + closeCommand(run))
+	if !errors.Is(p.lacking, ErrImagesChanged) {
+		p.opts.tellOwner([]string{inputs.ForOwner(p.lacking)})
+	}
+	return rep, nil
 }
 
 // closeCommand returns, in quotes, the command that ends a run's private steps.

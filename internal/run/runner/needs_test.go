@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/format/rundir"
-	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/run/runner/tasks"
 	"github.com/dploda/dploda/internal/run/setup/admission"
@@ -19,29 +18,40 @@ import (
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 
-func TestAScoredRunGoesAsFarAsItCanWithoutItsImages(t *testing.T) {
+func TestAScoredRunGivesAllButItsScoreWithoutItsImages(t *testing.T) {
 	t.Parallel()
 	spec := tinySpec(t, "batch: 16", "batch: 36", "evaluate:", "score: {held_out: 0.4, epsilon: 3}\nevaluate:")
-	o := onPrivate(t, tinyImages(t, 60, 2))
-	ctx, end := context.WithCancel(t.Context())
-	if _, err := Run(ctx, spec, o, &stopped{end: end}); !errors.Is(err, context.Canceled) {
-		t.Fatal(err)
+	for _, end := range []string{"they come back", "it is closed"} {
+		t.Run(end, func(t *testing.T) {
+			t.Parallel()
+			o := onPrivate(t, tinyImages(t, 60, 2))
+			ctx, stop := context.WithCancel(t.Context())
+			if _, err := Run(ctx, spec, o, &stopped{end: stop}); !errors.Is(err, context.Canceled) {
+				t.Fatal(err)
+			}
+			scored := func() bool {
+				_, err := Run(t.Context(), spec, o, nil)
+				must(t, err)
+				_, err = privacy.Verify(filepath.Join(o.Out, "share", "privacy.json"), "")
+				must(t, err)
+				phases := admission.SiteLedger(o.State).Runs[0].Phases
+				return released(phases[len(phases)-1])
+			}
+			aside := filepath.Join(t.TempDir(), "aside")
+			must(t, os.Rename(o.Data, aside))
+			if scored() || !disk.Exists(o.Out, "share", "samples.npz") {
+				t.Error("without images, it should have all but a score")
+			}
+			if end == "it is closed" {
+				must(t, statedir.CloseRun(o.State, admission.SiteLedger(o.State).Runs[0].Admit.Run.String()))
+			} else {
+				must(t, os.Rename(aside, o.Data))
+			}
+			if scored() == (end == "it is closed") || !disk.Exists(o.Out, "stages", rundir.StageReport) {
+				t.Error("it should be complete, with a score only if the images came back")
+			}
+		})
 	}
-	must(t, os.RemoveAll(o.Data))
-	id := admission.SiteLedger(o.State).Runs[0].Admit.Run.String()
-	for range 2 { // after the classifier, and before any stage
-		if _, err := Run(t.Context(), spec, o, nil); err == nil || !strings.Contains(inputs.ForOwner(err), "dploda ledger close "+id) {
-			t.Fatal(err)
-		}
-	}
-	if !disk.Exists(o.Out, "share", "samples.npz") {
-		t.Error("the synthetic images have waited for the score")
-	}
-	must(t, statedir.CloseRun(o.State, id))
-	_, err := Run(t.Context(), spec, o, nil)
-	must(t, err)
-	_, err = privacy.Verify(filepath.Join(o.Out, "share", "privacy.json"), "")
-	must(t, err)
 }
 
 // patients is a folder with two images of each of 12 patients, one of which is the same test card, and a run on it.
@@ -101,4 +111,58 @@ func TestAnUnfinishedRunKeepsToTheImagesThatItBeganWith(t *testing.T) {
 	if report.Steps != spec.Finetune.Steps {
 		t.Error(report.Summary(o.Out))
 	}
+}
+
+// stoppedOnPatients returns a run on patients that has taken one step, and prepares it again.
+func stoppedOnPatients(t *testing.T) (_ *prepared, write func(patient, name string, shade int)) {
+	spec, o, write := patients(t)
+	ctx, end := context.WithCancel(t.Context())
+	if _, err := Run(ctx, spec, o, &stopAt{step: 1, end: end}); !errors.Is(err, context.Canceled) {
+		t.Fatal(err)
+	}
+	p := preparedRun(t, spec, tinyImages(t, 3, 2))
+	p.opts, p.exec = o, newExecutor(spec, o)
+	p.source = newSource(spec, o, p.exec)
+	*p.identity, _ = rundir.ReadIdentity(o.Out)
+	must(t, p.openImages())
+	return p, write
+}
+
+func TestARunWithoutAnInventoryFindsItsImagesByTheirTags(t *testing.T) {
+	t.Parallel()
+	p, write := stoppedOnPatients(t)
+	p.identity.Inventory = nil
+	write("a/p00", "card", 0) // comes before its equals
+	write("a/p00", "scan", 3)
+	write("b/p11", "later", 5)
+	must(t, p.openImages())
+	if n := len(p.data.Train.Added()); n != 3 {
+		t.Errorf("it leaves out %d images", n)
+	}
+	write("a/p10", "scan", 7)
+	if err := p.openImages(); !errors.Is(err, ErrImagesChanged) {
+		t.Errorf("with an image that has changed: %v", err)
+	}
+}
+
+func TestAWorkerThatRestartsFindsItsImagesInItsGrownCopy(t *testing.T) {
+	t.Parallel()
+	p, write := stoppedOnPatients(t)
+	job, err := newJob(p, p.Spec)
+	must(t, err)
+	v, kept := new(verifier), t.TempDir()
+	must(t, (&replicated{replica: v}).requireProof(p, job))
+	join := func(folder string) error {
+		w := &tasks.Provider{KeepImages: folder, FindBase: func(base string) (string, error) { return base, nil }}
+		digest, err := w.Digest(v.challenge, false)
+		must(t, err)
+		if v.job(digest) == nil {
+			return errors.New("refused")
+		}
+		_, err = w.New(v.job(digest))
+		return err
+	}
+	must(t, join(kept))
+	write("a/p00", "scan", 3)
+	must(t, join(kept))
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/data/problem"
+	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/run/runner/rundata"
 	"github.com/dploda/dploda/internal/run/runplan"
@@ -110,6 +111,33 @@ func TestAParallelScoreReadsNoTrainingFile(t *testing.T) {
 		if n, err := rundata.CheckDisjoint(c.test, train); n != c.copies || (err != nil) != c.refused {
 			t.Errorf("%s: %d copies, %v", name, n, err)
 		}
+	}
+}
+
+func TestCopiesWithOtherLabelsOrInBothSplitsAreNotRead(t *testing.T) {
+	t.Parallel()
+	edits := []string{"public: true", "skip_checks: [noise], copies: once", "{epsilon: 8}", "{epsilon: 8, domain: tiny}",
+		"held_out: 0.4", "test_images: true", "epsilon: 3", "parallel: true"}
+	train, test := barred(t, 300, 1), barred(t, 30, 2)
+	other := 1
+	for train.Label(other) == train.Label(0) {
+		other++
+	}
+	copy(train.Image(other), train.Image(0))
+	copy(test.Image(0), train.Image(299))
+	o := onPrivate(t, train)
+	must(t, dataset.WriteIdx(o.Data, dataset.Test, test))
+	spec := directSpec(t, edits...)
+	data, err := rundata.Source{Spec: spec, Folder: o.Data}.Open()
+	must(t, err)
+	if trained, scored := data.Train.Units.Len(), data.Scored.Units.Len(); trained != 297 || scored != 29 {
+		t.Errorf("it trains on %d units, and scores %d", trained, scored)
+	}
+	must(t, Preflight(t.Context(), spec, o))
+
+	spec.Privacy.Adjacency, spec.Data.SkipChecks = config.ReplaceOne, append(spec.Data.SkipChecks, config.CheckCopies)
+	if err := Preflight(t.Context(), spec, o); err == nil || !strings.Contains(inputs.ForOwner(err), "cannot count once under replace-one") {
+		t.Errorf("under replace-one: %v", err)
 	}
 }
 

@@ -82,12 +82,18 @@ func (p *prepared) identify(need need) (err error) {
 	if err = p.openImages(); err == nil {
 		return nil
 	}
-	err = adviseClosing(err, p.session, p.identity)
+	unattended := p.exec.profile().unattended
 	if need == needNow || p.identity == nil {
-		return err
+		return adviseClosing(err, p.session, p.identity)
 	}
-	p.obs.Note("the private images are not as they were: the run makes its model and synthetic images, and stops before the score")
+	if unattended {
+		err = adviseClosing(err, p.session, p.identity)
+	}
 	p.lacking = fmt.Errorf("%w: %w", ErrImagesNeeded, err)
+	if unattended && p.folder.Done(stageClassifier) { // at once, so that a coordinator which has them leads
+		return p.lacking
+	}
+	p.obs.Note("the private images are not as they were: the run goes on with all that needs none")
 	return nil
 }
 
@@ -103,7 +109,7 @@ func (p *prepared) openImages() error {
 			return err
 		}
 	}
-	if p.data, p.test = data.AsBegun(p.identity), test; p.data == nil {
+	if p.data, p.test = asBegun(p.session, p.identity, data), test; p.data == nil {
 		return errOtherImages(p.identity, p.source, p.exec.profile().beginAnew)
 	}
 	if n := len(p.data.Train.Added()) + len(p.data.Scored.Added()); n > 0 {

@@ -114,11 +114,7 @@ func (r *replicated) requireProof(p *prepared, job crew.Job) error {
 	if err != nil {
 		return err
 	}
-	digests := [][32]byte{p.data.Answer(key)}
-	if whole := p.data.Whole; whole != nil { // only the job tells a worker which images were added
-		digests = append(digests, whole.Answer(key))
-	}
-	verifier.RequireProof(challenge, digests)
+	verifier.RequireProof(challenge, newHolders(p, job).admit)
 	return nil
 }
 
@@ -172,7 +168,7 @@ func (r *replicated) newIdentity(s *session, data *rundata.Data) (*rundir.Identi
 	if err := json.Unmarshal(content, id); err != nil {
 		return nil, err
 	}
-	if data != nil && data.AsBegun(id) == nil {
+	if data != nil && asBegun(s, id, data) == nil {
 		return nil, errors.New("the images here, or their units, are not those of the other coordinators: " +
 			"every node must read the same data")
 	}

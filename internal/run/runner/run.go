@@ -184,6 +184,10 @@ func runStages(outer context.Context, s *session) (_ *results.Report, err error)
 		return nil, err
 	}
 	evaluation, err := evaluateStage(ctx, p, workers, steps, samples)
+	if errors.Is(err, ErrImagesNeeded) && !p.exec.profile().unattended {
+		steps.close()
+		return reportUnscored(ctx, p, workers, samples)
+	}
 	if err != nil {
 		return nil, err
 	}

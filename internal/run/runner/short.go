@@ -63,14 +63,17 @@ func narrowTo(p *prepared, m *model) *prepared {
 	if m == nil || !slices.ContainsFunc(p.Phases, omitted) {
 		return p
 	}
-	resolved := *p.Plan
-	resolved.Phases = slices.DeleteFunc(slices.Clone(p.Phases), func(own phase.Phase) bool {
-		return omitted(own) || own.About().HeldOut()
-	})
+	narrowed := withoutPhases(p, func(own phase.Phase) bool { return omitted(own) || own.About().HeldOut() })
 	if m.Regions() == nil {
-		resolved.Regions = regions.Schema{}
+		narrowed.Regions = regions.Schema{}
 	}
-	narrowed, s := *p, *p.session
+	return narrowed
+}
+
+// withoutPhases returns a copy of the run whose plan lacks some phases.
+func withoutPhases(p *prepared, omit func(phase.Phase) bool) *prepared {
+	narrowed, s, resolved := *p, *p.session, *p.Plan
+	resolved.Phases = slices.DeleteFunc(slices.Clone(p.Phases), omit)
 	s.Plan = &resolved
 	narrowed.session = &s
 	return &narrowed

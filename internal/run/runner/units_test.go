@@ -112,7 +112,7 @@ func TestARunThatCountedAPersonTwice(t *testing.T) {
 	} {
 		print := dataset.Fingerprint(r.identity.DataKey, r.data.Train.Images, began.units)
 		r.identity.Fingerprint = print[:]
-		r.identity.Inventory = r.data.Train.Inventory(r.identity.DataKey)
+		r.identity.Inventory = r.data.Describe(r.identity.DataKey).Inventory
 		err := errOtherImages(r.identity, rundata.Source{Spec: r.Spec}, "begin anew")
 		if goesOn := r.data.AsBegun(r.identity) != nil; goesOn != (began.want == "") || !strings.Contains(err.Error(), began.want) {
 			t.Errorf("it goes on: %v, or is told %v; want %s", goesOn, err, began.want)

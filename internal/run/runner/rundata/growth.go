@@ -1,19 +1,33 @@
 package rundata
 
 import (
+	"slices"
+
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/format/rundir"
 )
 
 // This file finds the images that a run began with in a folder that has grown since. The run reads
 // these alone, so each of its steps sees the data set that the ledger admitted.
 
-// Inventory lists a set's images under a key. It returns nil for a nil set.
-func (s *Set) Inventory(key []byte) dataset.Inventory {
+// inventory lists a set's images under a key. It returns nil for a nil set.
+func (s *Set) inventory(key []byte) dataset.Inventory {
 	if s == nil {
 		return nil
 	}
 	return dataset.TakeInventory(key, s.Images)
+}
+
+// Describe returns the part of an identity by which Match and AsBegun know these images.
+func (d *Data) Describe(key []byte) *rundir.Identity {
+	return &rundir.Identity{
+		DataKey:         key,
+		Fingerprint:     d.Train.Fingerprint(key),
+		TestFingerprint: d.Scored.Fingerprint(key),
+		Inventory:       d.Train.inventory(key),
+		TestInventory:   d.Scored.inventory(key),
+	}
 }
 
 // AsBegun returns the images and units that a run began with, or nil if one of them is gone or changed.
@@ -25,8 +39,8 @@ func (d *Data) AsBegun(id *rundir.Identity) *Data {
 		return nil
 	}
 	begun := d.Without(
-		d.Train.Inventory(id.DataKey).AddedSince(id.Inventory),
-		d.Scored.Inventory(id.DataKey).AddedSince(id.TestInventory),
+		d.Train.inventory(id.DataKey).AddedSince(id.Inventory),
+		d.Scored.inventory(id.DataKey).AddedSince(id.TestInventory),
 	)
 	if !begun.Match(id) {
 		return nil
@@ -34,12 +48,53 @@ func (d *Data) AsBegun(id *rundir.Identity) *Data {
 	return begun
 }
 
+// AsTagged is AsBegun for a stored run without an inventory, whose images the state folder knows by their tags.
+// The fingerprint decides as always. Tags say nothing of paths, so of equal images the first ones are tried, and then the last.
+func (d *Data) AsTagged(id *rundir.Identity, key []byte, known []tags.Tag) *Data {
+	var now [2][]dataset.ImageTags // of the training images, and of the scored ones
+	for i, set := range d.Sets() {
+		opened, ok := set.(*dataset.Opened)
+		if !ok {
+			return nil
+		}
+		var err error
+		if now[i], err = opened.TagsByImage(key); err != nil {
+			return nil
+		}
+	}
+	for _, backward := range []bool{false, true} {
+		unmatched := map[tags.Tag]int{}
+		for _, tag := range known {
+			unmatched[tag]++
+		}
+		var added [2][]int
+		for set, images := range now {
+			order := slices.All(images)
+			if backward {
+				order = slices.Backward(images)
+			}
+			for i, image := range order {
+				if unmatched[image.Stored]--; unmatched[image.Stored] < 0 {
+					added[set] = append(added[set], i)
+				}
+			}
+			slices.Sort(added[set])
+		}
+		if begun := d.Without(added[0], added[1]); begun.Match(id) {
+			return begun
+		}
+	}
+	return nil
+}
+
 // Without leaves out some of the training images and some of the scored ones.
 func (d *Data) Without(train, scored []int) *Data {
 	if train == nil && scored == nil {
 		return d
 	}
-	return &Data{Train: *d.Train.without(train), Scored: d.Scored.without(scored), Whole: d}
+	part := &Data{Train: *d.Train.without(train), Scored: d.Scored.without(scored), Whole: d, apart: d.apart}
+	part.setApart()
+	return part
 }
 
 func (s *Set) without(added []int) *Set {

@@ -40,6 +40,8 @@ type Data struct {
 	Scored *Set
 	// Whole also has the images that the folder has gained since the run began; nil if there are none.
 	Whole *Data
+
+	apart bool // config.RunSpec.SplitsApart
 }
 
 // Open reads the images of the private phases, and their units.
@@ -52,11 +54,19 @@ func (s Source) Open() (*Data, error) {
 	if err != nil {
 		return nil, err
 	}
-	scored, err := s.OpenScored()
+	scored, err := s.openScored()
 	if err != nil {
 		return nil, err
 	}
-	return &Data{Train: Set{Images: images, Units: units}, Scored: scored}, nil
+	d := &Data{Train: Set{Images: images, Units: units}, Scored: scored, apart: s.Spec.SplitsApart()}
+	d.setApart()
+	return d, nil
+}
+
+func (d *Data) setApart() {
+	if d.apart {
+		d.Train.Units, d.Scored.Units = dataset.Apart(d.Train.Images, d.Train.Units, d.Scored.Images, d.Scored.Units)
+	}
 }
 
 // OpenTest reads the folder's test images.
@@ -70,8 +80,8 @@ func (s Source) reader() inputs.Reader {
 	return s.Reader
 }
 
-// OpenScored reads Data.Scored.
-func (s Source) OpenScored() (*Set, error) {
+// openScored reads Data.Scored.
+func (s Source) openScored() (*Set, error) {
 	if !s.Spec.ScoresTestImages() {
 		return nil, nil
 	}

@@ -34,9 +34,9 @@ func (s Source) CheckScored(p *runplan.Plan, d *Data) (warnings []string, _ erro
 		if err != nil {
 			return warnings, err
 		}
-		if n > 0 {
+		if n > 0 && !d.apart {
 			warnings = append(warnings, fmt.Sprintf("WARNING: the training images have copies of %s: ε holds for "+
-				"each copy on its own, and for both together only without score.parallel", terminal.Count(n, "test image")))
+				"each copy on its own; data.copies: once leaves them out", terminal.Count(n, "test image")))
 		}
 	}
 	return warnings, CheckShape(p, "test images", d.Scored.Images)

@@ -2,9 +2,12 @@ package tasks
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 
+	"github.com/dploda/dploda/internal/data/cache"
+	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/method/stored"
@@ -14,10 +17,11 @@ import (
 
 // heldImages are the images that a worker has read for one run.
 type heldImages struct {
-	rundata.Data
-	key     [32]byte // the run's crew.ChallengeKey
-	digest  [32]byte // under key; zero until a challenge asks for it
-	matched bool     // they have the job's fingerprint
+	*rundata.Data
+	key      [32]byte // the run's crew.ChallengeKey
+	digest   [32]byte // under key; zero until a challenge asks for it
+	recalled bool     // they were found by the worker's own inventory
+	matched  bool     // they have the job's fingerprint
 }
 
 // Digest answers a challenge, for worker.Options.Digest. It keeps the images of an admission for the job that
@@ -56,11 +60,7 @@ func (w *Provider) readChallenged(c crew.Challenge) (heldImages, error) {
 	if err != nil {
 		return heldImages{}, err
 	}
-	source := workerSource(spec, folder, w.KeepImages)
-	held, err := readTraining(source, c.Key)
-	if err == nil {
-		held.Scored, err = source.OpenScored()
-	}
+	held, err := read(workerSource(spec, folder, w.KeepImages), c.Key)
 	if err != nil {
 		return heldImages{}, err
 	}
@@ -74,31 +74,58 @@ func (w *Provider) holdImages(source rundata.Source, j crew.Job) (_ *rundata.Dat
 	held, key := w.held, crew.ChallengeKey(j.DataKey)
 	w.held = heldImages{}
 	if held.key != key || held.matched {
-		if held, err = readTraining(source, key); err != nil {
+		if held, err = read(source, key); err != nil {
 			return nil, err
 		}
 	}
-	const differ = "this worker's %s or their units are not the coordinator's: " +
-		"every worker must read the same data, in files of the same names"
-	var unread error
-	held.Scored, unread = source.OpenScored()
-	same := func(s *rundata.Set, fingerprint []byte) bool { return bytes.Equal(s.Sequence(j.DataKey), fingerprint) }
-	grown := j.Added != nil || j.TestAdded != nil
-	if grown && !(same(&held.Train, j.Fingerprint) && same(held.Scored, j.TestFingerprint)) { // its copy may not have grown
-		whole := held.Data
-		held = heldImages{Data: *whole.Without(j.Added, j.TestAdded), key: key}
+	differing := func() string {
+		switch {
+		case !bytes.Equal(held.Train.Sequence(j.DataKey), j.Fingerprint):
+			return "images"
+		case !bytes.Equal(held.Scored.Sequence(j.DataKey), j.TestFingerprint):
+			return "test images"
+		}
+		return ""
 	}
-	switch {
-	case !same(&held.Train, j.Fingerprint):
-		return nil, fmt.Errorf(differ, "images")
-	case unread != nil:
-		return nil, unread
-	case !same(held.Scored, j.TestFingerprint):
-		return nil, fmt.Errorf(differ, "test images")
+	which := differing()
+	if which != "" && (j.Added != nil || j.TestAdded != nil) {
+		held = heldImages{Data: held.Without(j.Added, j.TestAdded), key: key}
+		which = differing()
+	}
+	if which != "" {
+		return nil, fmt.Errorf("this worker's %s or their units are not the coordinator's: "+
+			"every worker must read the same data, in files of the same names", which)
+	}
+	if !held.recalled {
+		remember(source, key, held.Data)
 	}
 	held.matched = true
 	w.held = held
-	return &held.Data, nil
+	return held.Data, nil
+}
+
+// inventoryFile is where a worker keeps which images are a run's, so that it finds them in a grown folder after a restart.
+func inventoryFile(s rundata.Source, key [32]byte) cache.File {
+	return cache.At(s.Reader.Kept.Folder, s.Reader.Kept.Room, string(key[:]), ".inventory")
+}
+
+func remember(s rundata.Source, key [32]byte, data *rundata.Data) {
+	if file := inventoryFile(s, key); file.Path != "" {
+		id := data.Describe(key[:])
+		id.DataKey = nil               // without it, the file tells nothing of the images but their number
+		content, _ := json.Marshal(id) // bytes: never fails
+		file.Store(content)
+	}
+}
+
+// recall returns the images that remember was given, or nil.
+func recall(s rundata.Source, key [32]byte, now *rundata.Data) *rundata.Data {
+	var id rundir.Identity
+	if json.Unmarshal(inventoryFile(s, key).Load(), &id) != nil {
+		return nil
+	}
+	id.DataKey = key[:]
+	return now.AsBegun(&id)
 }
 
 // workerSource reads images without the checks of a new run, which are the coordinator's.
@@ -106,7 +133,8 @@ func workerSource(spec *config.RunSpec, folder, cache string) rundata.Source {
 	return rundata.Source{Spec: spec, Folder: folder, Reader: inputs.Reader{Kept: rundata.KeptIn(cache), Begun: true, Remedy: stored.MisreadRemedy}}
 }
 
-func readTraining(s rundata.Source, key [32]byte) (heldImages, error) {
+// read opens a run's images, without those that the folder has gained since this worker last held them.
+func read(s rundata.Source, key [32]byte) (heldImages, error) {
 	if s.Folder != "" && inputs.Unread(s.Folder) != nil {
 		remedy := "mount or copy them, or say with --data where they are"
 		if s.Spec.Data.Public { // --data is for private ones
@@ -115,10 +143,10 @@ func readTraining(s rundata.Source, key [32]byte) (heldImages, error) {
 		return heldImages{}, fmt.Errorf("this worker cannot read the data folder %s: "+
 			"every worker needs the same images; %s", s.Folder, remedy)
 	}
-	images, err := s.Reader.Train(s.Spec.Data, s.Folder)
+	data, err := s.Open()
 	if err != nil {
 		return heldImages{}, err
 	}
-	units, err := s.Reader.Units(s.Spec.Data, s.Folder, images)
-	return heldImages{key: key, Data: rundata.Data{Train: rundata.Set{Images: images, Units: units}}}, err
+	begun := recall(s, key, data)
+	return heldImages{Data: cmp.Or(begun, data), key: key, recalled: begun != nil}, nil
 }

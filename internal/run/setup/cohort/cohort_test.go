@@ -315,13 +315,22 @@ func newClinic(t *testing.T) clinic {
 
 // draw writes the image of a seed, or else a brighter mirror image of it.
 func (c clinic) draw(file string, seed int, converted bool) {
+	c.drawWith(file, seed, func(at int, shade uint8) (int, uint8) {
+		if converted {
+			return mirror(at), shade + 1
+		}
+		return at, shade
+	})
+}
+
+func mirror(at int) int { return at/24*24 + 23 - at%24 }
+
+// drawWith writes the image of a seed, with each pixel moved and changed.
+func (c clinic) drawWith(file string, seed int, change func(at int, shade uint8) (int, uint8)) {
 	picture, r := image.NewGray(image.Rect(0, 0, 24, 24)), rand.New(rand.NewPCG(uint64(seed), 0))
 	for at := range picture.Pix {
-		if shade := uint8(r.IntN(200)); converted {
-			picture.Pix[at/24*24+23-at%24] = shade + 1
-		} else {
-			picture.Pix[at] = shade
-		}
+		to, shade := change(at, uint8(r.IntN(200)))
+		picture.Pix[to] = shade
 	}
 	var content bytes.Buffer
 	file = filepath.Join(c.folder, file)
@@ -353,6 +362,20 @@ func TestInitSeesEarlierPatientsAmongTheNewFiles(t *testing.T) {
 		if _, err := site.init(draft.Options{}); err == nil || !strings.Contains(inputs.ForOwner(err), c.want) {
 			t.Errorf("%s: %v", c.name, err)
 		}
+	}
+}
+
+func TestOneMirroredImageGetsNoSecondBudget(t *testing.T) {
+	t.Parallel()
+	site := newClinic(t)
+	for i := 100; i < 140; i++ {
+		site.draw(fmt.Sprintf("%s/patient%d_1.png", []string{"b", "a"}[i%2], i), i, false)
+	}
+	site.drawWith("b/patient999_1.png", 0, func(at int, shade uint8) (int, uint8) { return mirror(at), shade })
+	d, err := site.init(draft.Options{})
+	must(t, err)
+	if !strings.Contains(d.Owner(), "budget of its own: 40 images") {
+		t.Error(d.Owner())
 	}
 }
 

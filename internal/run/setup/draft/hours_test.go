@@ -16,7 +16,7 @@ import (
 func twoClasses(t *testing.T) string {
 	dir := t.TempDir()
 	for i := range 4 {
-		writePNG(t, filepath.Join(dir, fmt.Sprint(i%2), fmt.Sprintf("%d.png", i)), 32, 32, false, uint8(i))
+		writePNG(t, filepath.Join(dir, fmt.Sprint(i%2), fmt.Sprintf("%d.png", i)), 32, 32, false, uint8(40*i))
 	}
 	return dir
 }

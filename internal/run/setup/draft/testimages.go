@@ -50,18 +50,18 @@ func (d *draft) useTestImages() error {
 	return d.chooseSettings()
 }
 
-// aboutTrainedTestImages returns a note if the score should read held-out units after all, since the run would refuse
-// the test images as copies of training images.
+// aboutTrainedTestImages returns a note if the score should read held-out units after all, since too many test images
+// are copies of training images.
 func (d *draft) aboutTrainedTestImages(train dataset.Dataset) (note, _ error) {
 	if !d.settings.ScoresTestImages() || !d.settings.Score.Parallel || d.ScoreOn == scoreOnTest || d.skips(config.CheckCopies) {
 		return nil, nil
 	}
 	copies := dataset.CountAmong(d.testImages, train)
-	found := fmt.Sprintf("the training images have copies of %s, which would inflate the score and spend ε twice on them", terminal.Count(copies, "test image"))
+	found := fmt.Sprintf("the training images have copies of %s, which a score on these would leave out of both", terminal.Count(copies, "test image"))
 	switch {
-	case preflight.ManyCopies(copies, train.Len()):
+	case preflight.ManyLeftOut(copies, train.Len()):
 		return problem.Aside.New(found + ", so the score reads a held-out part of the training images instead"), nil
-	case preflight.ManyCopies(copies+maxFew, train.Len()):
+	case preflight.ManyLeftOut(copies+maxFew, train.Len()):
 		return nil, terminal.Usage(problem.UnclearScore.Errorf("%s: %s. Settings are published without noise, and a few images decide "+
 			"whether that is too many: say --score-on held-out", d.found.Folder, found))
 	}

@@ -23,6 +23,8 @@ type Data struct {
 	Images dataset.Dataset
 	Units  *dataset.Units
 	Delta  float64
+	// ReplaceOne says that neighbouring data sets differ by a replaced unit.
+	ReplaceOne bool
 	// OtherSitesUnits is the number of units that the other sites of a joint run declare.
 	OtherSitesUnits int
 	// ParallelCopies are the test images that are also trained on, where ε is spent on both sets in parallel.
@@ -38,7 +40,7 @@ type Data struct {
 
 // For returns the data of a run, without its Plan.
 func For(spec *config.RunSpec, images dataset.Dataset, units *dataset.Units) Data {
-	d := Data{Config: spec.Data, Images: images, Units: units, Delta: spec.Privacy.Delta}
+	d := Data{Config: spec.Data, Images: images, Units: units, Delta: spec.Privacy.Delta, ReplaceOne: spec.Privacy.Adjacency == config.ReplaceOne}
 	if s := spec.Sites; s != nil {
 		d.OtherSitesUnits = s.Units() - s.Roster[s.Index()].Units
 	}
@@ -54,7 +56,7 @@ const (
 )
 
 var checks = []struct {
-	name  string
+	name  string // in data.skip_checks; "" if nothing overrules it
 	scope scope
 	find  func(Data) problem.List
 }{
@@ -69,6 +71,8 @@ var checks = []struct {
 	{config.CheckGrouping, wholeFolder, one(Data.strangers)},
 	{config.CheckPeople, wholeFolder, Data.people},
 	{config.CheckCopies, wholeFolder, one(Data.equalCopies)},
+	{config.CheckCopies, wholeFolder, one(Data.contradictions)},
+	{"", ownCohort, one(Data.contradictionsUnderReplacing)},
 	{config.CheckCopies, wholeFolder, one(Data.augmentedCopies)},
 	{config.CheckCopies, ownCohort, one(Data.testCopies)},
 	{config.CheckMasks, wholeFolder | ownCohort, one(Data.masks)},
@@ -124,7 +128,7 @@ func (d Data) Advise() (warnings problem.Notes, advised problem.List, err error)
 			}
 		}
 		for _, p := range found {
-			if p.Minor || !slices.Contains(enforced, c.name) {
+			if p.Minor || c.name != "" && !slices.Contains(enforced, c.name) {
 				kind := p.Kind()
 				kind.Check = c.name
 				warnings = append(warnings, kind.New("WARNING: "+p.Detail()))

@@ -105,7 +105,7 @@ func TestSmallClassesAreTold(t *testing.T) {
 
 func TestStrayCopiesRefuseNoRun(t *testing.T) {
 	for c, want := range map[[2]int]bool{{9, 20}: false, {10, 5000}: true, {18, 17_000}: false, {40, 17_000}: true} {
-		if ManyCopies(c[0], c[1]) != want {
+		if manyCopies(c[0], c[1]) != want {
 			t.Errorf("%d copies among %d images: refused is %v", c[0], c[1], !want)
 		}
 	}

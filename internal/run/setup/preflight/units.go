@@ -7,6 +7,7 @@ import (
 	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/survey"
 	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/inputs/config"
 )
 
 // people finds signs that one person lies in several units, and is protected less than ε says.
@@ -23,9 +24,12 @@ func (d Data) strangers() *problem.Problem { return d.Units.Merged() }
 // manyUnitsOfAnImage is the number of units with one image from which a run is refused.
 const manyUnitsOfAnImage = 4
 
-// ManyCopies reports whether the copies among some images refuse a run: at least 10, and 1 in 500. A few stray pairs
+// manyCopies reports whether copies that count on their own refuse a run: at least 10, and 1 in 500. A few stray pairs
 // are in most collections, and get a remark.
-func ManyCopies(copies, images int) bool { return copies >= 10 && 500*copies >= images }
+func manyCopies(copies, images int) bool { return copies >= 10 && 500*copies >= images }
+
+// ManyLeftOut reports whether leaving some of the images out would waste the budget: at least 10, and 1 in 20.
+func ManyLeftOut(n, images int) bool { return n >= 10 && 20*n >= images }
 
 // equalCopies finds images that lie in several units: one in k units is protected by k·ε only.
 func (d Data) equalCopies() *problem.Problem {
@@ -37,7 +41,7 @@ func (d Data) equalCopies() *problem.Problem {
 		Cause: "images are there more than once, pixel for pixel, and ε holds for each copy on its own",
 		Evidence: fmt.Sprintf("%s equal to an earlier one, such as %s; one lies in %d units",
 			terminal.Count(c.Equal.Count, "image"), c.Equal.First, c.MostUnits),
-		Remedy:   "their labels or the other images of their units differ, so remove the wrong ones, or make them one unit with data.units",
+		Remedy:   "remove those that are nobody's, such as test cards, or make their units one with data.units",
 		Settings: problem.Keys("data.units"),
 	}
 	if d.Config.Copies == "" && !d.areTooMany(d.Images.(*dataset.Opened).Copies(d.Units.WithoutCopies(d.Images))) {
@@ -47,7 +51,34 @@ func (d Data) equalCopies() *problem.Problem {
 }
 
 func (d Data) areTooMany(c dataset.Copies) bool {
-	return ManyCopies(c.Equal.Count, d.Images.Len()) || c.MostUnits >= manyUnitsOfAnImage
+	return manyCopies(c.Equal.Count, d.Images.Len()) || c.MostUnits >= manyUnitsOfAnImage
+}
+
+// contradictions finds that many units are left out, since their copies have other labels.
+func (d Data) contradictions() *problem.Problem {
+	c := d.Units.Contradicting()
+	if !ManyLeftOut(c.Count, c.Count+d.Units.Len()) && c.Count < d.Units.Len() {
+		return nil
+	}
+	return &problem.Problem{
+		Cause:    "many images have copies with other labels or regions, and would be left out with these",
+		Evidence: fmt.Sprintf("%s, such as %s", terminal.Count(c.Count, "unit"), c.First),
+		Remedy:   "remove the wrong ones; give several labels of one image in a table (docs/labels.md); or, if scaling makes them equal, take a larger size",
+	}
+}
+
+// contradictionsUnderReplacing finds any such unit where one replacement could remove two units.
+func (d Data) contradictionsUnderReplacing() *problem.Problem {
+	c := d.Units.Contradicting()
+	if !d.ReplaceOne || d.Config.Public || c.Count == 0 {
+		return nil
+	}
+	return &problem.Problem{
+		Cause:    "some images have copies with other labels or regions, which cannot count once under replace-one",
+		Evidence: fmt.Sprintf("%s, such as %s", terminal.Count(c.Count, "unit"), c.First),
+		Remedy:   "remove the wrong ones, or name them in data.ignore",
+		Settings: problem.Keys("data.ignore"),
+	}
 }
 
 // augmentedCopies finds files that are named as flipped or rotated copies of another unit's.
@@ -57,17 +88,21 @@ func (d Data) augmentedCopies() *problem.Problem {
 		return nil
 	}
 	p := survey.AugmentedCopies(c.Count, c.First)
-	p.Minor = !ManyCopies(c.Count, d.Images.Len())
+	p.Minor = !manyCopies(c.Count, d.Images.Len())
 	return &p
 }
 
-// testCopies finds many images that parallel composition would charge once and use twice.
+// testCopies finds many images in both splits of a parallel score.
 func (d Data) testCopies() *problem.Problem {
-	if !ManyCopies(d.ParallelCopies, d.Images.Len()) {
+	many, harm := manyCopies, "spends ε twice on them"
+	if d.Config.Copies == config.CopiesOnce {
+		many, harm = ManyLeftOut, "would leave both out"
+	}
+	if !many(d.ParallelCopies, d.Images.Len()) {
 		return nil
 	}
 	return &problem.Problem{
-		Cause:    "test images are copies of training images, so that score.parallel spends ε twice on them",
+		Cause:    "test images are copies of training images, so that score.parallel " + harm,
 		Evidence: terminal.Count(d.ParallelCopies, "test image"),
 		Remedy:   "remove the copies, or replace score.test_images by score.held_out",
 	}
