@@ -205,7 +205,7 @@ func (f *SharedFiles) fromRun() (base string, err error) {
 
 // finetuned refuses the folder of a run that has no model yet.
 func finetuned(run string) error {
-	if disk.Exists(run, "stages", rundir.StageFinetune) {
+	if disk.Exists(run, "stages", rundir.StageFit) {
 		return nil
 	}
 	at := "it has not begun to train"
@@ -215,7 +215,7 @@ func finetuned(run string) error {
 			return err
 		}
 		if m.Lines > 0 {
-			at = fmt.Sprintf("it is at its stage %s, after %d released steps", rundir.StageFinetune, m.LastStep)
+			at = fmt.Sprintf("it is at its stage %s, after %d released steps", rundir.StageFit, m.LastStep)
 		}
 	}
 	return fmt.Errorf("the run in %s is not finished: %s; go on with it with the command that began it", run, at)

@@ -74,7 +74,7 @@ func inspectRun(path string) (facts, error) {
 	}
 	f.Name = spec.Name
 	f.refusal = stored.RefuseRun(spec)
-	for _, stage := range []string{rundir.StageFinetune, rundir.StageSample, rundir.StageReport} {
+	for _, stage := range []string{rundir.StageFit, rundir.StageSample, rundir.StageReport} {
 		if disk.Exists(path, "stages", stage) {
 			f.StagesDone = append(f.StagesDone, stage)
 		}

@@ -12,9 +12,9 @@ import (
 
 // The stages of a run, in order; their names are their marks in the run folder.
 const (
-	StageFinetune = "finetune"
-	StageSample   = "sample"
-	StageReport   = "report"
+	StageFit    = "finetune" // all private training; stored runs have this mark from when fine-tuning was the only phase
+	StageSample = "sample"
+	StageReport = "report"
 )
 
 // PartsFolder names the folders that hold the partial results of a stage until it is done.

@@ -24,7 +24,7 @@ func completed(
 		return nil, err
 	}
 	// The process may have been killed right after the stage's mark.
-	if err := exec.once(ctx, folder, rundir.StageReport, nil); err != nil {
+	if err := exec.scheduler.once(ctx, folder, rundir.StageReport, nil); err != nil {
 		return nil, err
 	}
 	return report, ErrComplete
@@ -75,5 +75,5 @@ func checkSameInputs(
 	if err != nil || data.Match(&id) {
 		return err
 	}
-	return errOtherImages(&id, source, exec.profile().beginAnew)
+	return errOtherImages(&id, source, exec.beginAnew)
 }

@@ -298,7 +298,7 @@ func TestRemarksReachTheOperator(t *testing.T) {
 		jobOnFolder(t, r)
 		var log bytes.Buffer
 		r.log = slog.New(slog.NewTextHandler(&log, nil))
-		new(replicated).deliverRemarks(r)
+		replicatedLedger{prepared: r}.logRemarks()
 		if public != strings.Contains(log.String(), "left out: a/torn.png is empty") || !public && log.Len() > 0 {
 			t.Errorf("public %v: the log says %q", public, log.String())
 		}

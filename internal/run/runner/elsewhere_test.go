@@ -70,7 +70,7 @@ func TestOnePublicClassIsNoneToTellApart(t *testing.T) {
 	base.Base, r.Base = &network, &base
 	var rep results.Report
 	images := r.data.Train.Images
-	planned, j := newTrainings(images), &judge{prepared: r, out: &report.Run{Plan: r.Plan}, report: &rep, synthetic: images}
+	planned, j := newTrainings(images), &judge{workspace: r.workspace, public: publicImages{train: images}, out: &report.Run{Plan: r.Plan}, report: &rep, synthetic: images}
 	r.Phases = nil // no ablation draws images
 	if err := j.planBaselines(t.Context(), images, planned); err != nil || !rep.NoPublicClasses || planned.sets["public"] != nil {
 		t.Errorf("no public classes: %v; planned %v, error %v", rep.NoPublicClasses, planned.list, err)

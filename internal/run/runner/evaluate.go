@@ -28,38 +28,36 @@ type evaluation struct {
 // units. A run with attributes or regions keeps its probe or segmenter even without such units, so that the
 // owner can test it. s is nil in a run that has trained its classifier on the private images.
 func evaluateStage(
-	ctx context.Context, p *prepared, workers *workerPool, steps *privateSteps, s *samples,
+	ctx context.Context, w workspace, workers *workerPool, s *samples, public publicImages,
+	score func(ctx context.Context, models []byte) error,
 ) (e evaluation, _ error) {
-	if s != nil && (p.Scored() || p.BeyondClass()) {
-		err := p.once(ctx, stageClassifier, workers, func(ctx context.Context, d *dispatcher) error {
-			return trainModels(ctx, p, d, s)
+	if s != nil && (w.Scored() || w.BeyondClass()) {
+		err := workers.once(ctx, w, stageClassifier, func(ctx context.Context, d *dispatcher) error {
+			return trainModels(ctx, w, d, s, public)
 		})
 		if err != nil {
 			return e, err
 		}
 	}
-	if p.Scored() && !p.folder.Done(stageScore) {
-		if p.lacking != nil {
-			return e, p.lacking
-		}
-		models, err := scoredModels(p)
+	if w.Scored() && !w.folder.Done(stageScore) {
+		models, err := scoredModels(w)
 		if err != nil {
 			return e, err
 		}
-		if err := steps.take(ctx, stageScore, models); err != nil {
+		if err := score(ctx, models); err != nil {
 			return e, err
 		}
 	}
-	if s == nil || !p.ScoresClassifier() {
+	if s == nil || !w.ScoresClassifier() {
 		return e, nil
 	}
 	e.classifier = new(results.Classifier)
-	return e, p.folder.ReadJSON(trainedFile, e.classifier)
+	return e, w.folder.ReadJSON(trainedFile, e.classifier)
 }
 
 // trainModels keeps the models in share/, so that every coordinator, and a resumed run, scores the same ones.
-func trainModels(ctx context.Context, p *prepared, d *dispatcher, s *samples) error {
-	synthetic, err := s.read(ctx, p, d)
+func trainModels(ctx context.Context, w workspace, d *dispatcher, s *samples, public publicImages) error {
+	synthetic, err := s.read(ctx, d)
 	if err != nil {
 		return err
 	}
@@ -67,58 +65,55 @@ func trainModels(ctx context.Context, p *prepared, d *dispatcher, s *samples) er
 		if err != nil {
 			return err
 		}
-		return p.folder.WriteFile("share/"+name, file)
+		return w.folder.WriteFile("share/"+name, file)
 	}
-	if len(p.Attributes) > 0 {
-		p.obs.Stage("learn the labels from the synthetic images")
-		file, err := labelprobe.For(&p.Run).Fit(ctx, synthetic, s.model.Attributes)
+	if len(w.Attributes) > 0 {
+		w.obs.Stage("learn the labels from the synthetic images")
+		file, err := labelprobe.For(&w.Run).Fit(ctx, synthetic, s.model.Attributes)
 		if err := keep(labelprobe.File, file, err); err != nil {
 			return err
 		}
 	}
-	if !p.Regions.Empty() {
-		p.obs.Stage("learn the regions from the synthetic images")
-		file, err := segmenter.For(&p.Run).Fit(ctx, synthetic, s.model.Regions().Annotation)
+	if !w.Regions.Empty() {
+		w.obs.Stage("learn the regions from the synthetic images")
+		file, err := segmenter.For(&w.Run).Fit(ctx, synthetic, s.model.Regions().Annotation)
 		if err := keep(segmenter.File, file, err); err != nil {
 			return err
 		}
 	}
-	if !p.ScoresClassifier() {
+	if !w.ScoresClassifier() {
 		return nil
 	}
-	stopClock := d.workers.measure(p.timings, stageClassifier)
-	trained, err := d.fitClassifier(ctx, realImages(p), synthetic)
+	stopClock := d.workers.measure(w.timings, stageClassifier)
+	trained, err := d.fitClassifier(ctx, public.inputs(&w.Run), synthetic)
 	if err != nil {
 		return err
 	}
 	stopClock()
-	file, err := classifier.Annotate(trained.File, p.Classes, p.testMode())
+	file, err := classifier.Annotate(trained.File, w.Classes, w.testMode)
 	if err := keep(results.ClassifierFile, file, err); err != nil {
 		return err
 	}
-	return p.folder.WriteJSON(trainedFile, trained.Report)
+	return w.folder.WriteJSON(trainedFile, trained.Report)
 }
 
-// realImages returns what trainings are compared with, where the images are declared public.
-func realImages(p *prepared) evaluate.Inputs {
-	if !p.Spec.Data.Public {
-		return evaluate.Inputs{Run: &p.Run}
-	}
-	return evaluate.Inputs{Run: &p.Run, Real: p.data.Train.Images, Test: p.test}
+// inputs returns the settings of a training, and the real images that it is compared with.
+func (public publicImages) inputs(run *phase.Run) evaluate.Inputs {
+	return evaluate.Inputs{Run: run, Real: public.train, Test: public.test}
 }
 
 // scoredModels reads the parameters of the score.
-func scoredModels(p *prepared) (_ []byte, err error) {
+func scoredModels(w workspace) (_ []byte, err error) {
 	read := func(wanted bool, name string) (file []byte) {
 		if wanted && err == nil {
-			file, err = os.ReadFile(p.folder.Share(name))
+			file, err = os.ReadFile(w.folder.Share(name))
 		}
 		return file
 	}
 	m := phase.Models{
-		Segmenter:  read(!p.Regions.Empty(), segmenter.File),
-		Probe:      read(len(p.Attributes) > 0, labelprobe.File),
-		Classifier: read(p.ScoresClassifier(), results.ClassifierFile),
+		Segmenter:  read(!w.Regions.Empty(), segmenter.File),
+		Probe:      read(len(w.Attributes) > 0, labelprobe.File),
+		Classifier: read(w.ScoresClassifier(), results.ClassifierFile),
 	}
 	return m.Parameters(), err
 }

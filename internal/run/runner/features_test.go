@@ -36,9 +36,10 @@ func TestFeaturesOfARun(t *testing.T) {
 	var err error
 	r.features, err = features.Load(tinyFeatures(t, t.TempDir()), r.Base)
 	must(t, err)
+	r.Spec.Data.Public = true
 	r.test = tinyImages(t, 40, 3)
 	synthetic := tinyImages(t, 50, 4)
-	f, err := frechet(context.Background(), r, synthetic)
+	f, err := r.public().frechet(context.Background(), r.dev, synthetic)
 	must(t, err)
 	if f.SyntheticImages != 50 || f.RealImages != 40 || f.TrainingImages != 50 || f.Features != "a CNN trained on tiny images" || len(f.FeaturesHash) != 64 {
 		t.Errorf("%+v", f)
@@ -47,16 +48,16 @@ func TestFeaturesOfARun(t *testing.T) {
 		t.Errorf("distances %v and %v", f.Distance, f.RealDistance)
 	}
 	synthetic = tinyImages(t, 60, 2) // the training images
-	if f, err = frechet(context.Background(), r, synthetic); err != nil || f.Distance != f.RealDistance {
+	if f, err = r.public().frechet(context.Background(), r.dev, synthetic); err != nil || f.Distance != f.RealDistance {
 		t.Errorf("training images are at %v and at %v, %v", f.Distance, f.RealDistance, err)
 	}
 	r.features, err = features.Load("../../nn/encoder/testdata/resnet18", r.Base)
 	must(t, err)
-	if f, err = frechet(t.Context(), r, synthetic); err != nil || !(f.Distance > 0) || f.Distance != f.RealDistance || f.Features != "resnet18.random at 96 pixels" {
+	if f, err = r.public().frechet(t.Context(), r.dev, synthetic); err != nil || !(f.Distance > 0) || f.Distance != f.RealDistance || f.Features != "resnet18.random at 96 pixels" {
 		t.Errorf("in a ResNet's features: %+v, %v", f, err)
 	}
 	r.features = nil
-	if f, err := frechet(context.Background(), r, synthetic); f != nil || err != nil {
+	if f, err := r.public().frechet(context.Background(), r.dev, synthetic); f != nil || err != nil {
 		t.Errorf("without features: %v, %v", f, err)
 	}
 }

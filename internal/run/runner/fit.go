@@ -6,48 +6,78 @@ import (
 	"errors"
 
 	"github.com/dploda/dploda/coordinator"
+	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/dpsgd"
 	"github.com/dploda/dploda/internal/run/report/metrics"
+	"github.com/dploda/dploda/internal/run/runner/rundata"
 )
 
 // fitStage takes the private phases on the training units, and saves what they released. It returns nil
 // for a run that makes no images.
-func fitStage(ctx context.Context, p *prepared, steps *privateSteps) (*model, error) {
+func fitStage(ctx context.Context, steps *privateSteps) (*model, error) {
 	switch {
-	case !p.folder.Done(rundir.StageFinetune):
-		if err := steps.take(ctx, rundir.StageFinetune, nil); err != nil {
+	case !steps.folder.Done(rundir.StageFit):
+		if err := steps.fit(ctx); err != nil {
 			return nil, err
 		}
-		p.exec.deliverRemarks(p)
-	case p.opts.Spent != nil:
-		view, err := p.exec.readLedger(ctx, p)
+	case steps.spent != nil:
+		view, err := steps.ledger.read(ctx)
 		if err != nil {
 			return nil, err
 		}
-		p.opts.Spent(view)
+		steps.spent(view)
 	}
-	if p.Generative == nil {
+	if steps.Generative == nil {
 		return nil, nil
 	}
-	return loadModel(p)
+	return steps.models.load()
 }
 
 // privateSteps takes a run's steps on private images, for the fit and for the score. Both share one
-// coordinator, since workers would ignore the generations of a second one as old.
+// coordinator: a second one would count its generations from the start, and the workers would ignore them as old.
 type privateSteps struct {
-	*prepared
+	workspace
+	id      ledger.RunID
+	ledger  runLedger
 	workers *workerPool
-	opened  *admitted // while steps are to come; see open
+	models  modelSource
+
+	data                 *rundata.Data // as in prepared
+	lacking              error         // as in prepared
+	postProcessOnWorkers bool
+	spent                func(ledger.View) // RunOptions.Spent
+	intercept            interceptor
+
+	opened *admitted // while steps are to come; see open
 }
 
-// take brings a stage's phases to their end, saves what they released and marks the stage. scored is nil
-// for the phases on the training units, and holds the models to test for those on the held-out units.
-func (s *privateSteps) take(ctx context.Context, stage string, scored []byte) error {
-	phases, learners, err := newPhases(s.prepared, scored)
+func newPrivateSteps(p *prepared, account runLedger, workers *workerPool) *privateSteps {
+	return &privateSteps{
+		workspace: p.workspace, id: p.runID(), ledger: account, workers: workers, models: p.models(),
+		data: p.data, lacking: p.lacking, postProcessOnWorkers: p.identity.PostProcessOnWorkers,
+		spent: p.opts.Spent, intercept: p.opts.intercept,
+	}
+}
+
+// fit takes the phases on the training units.
+func (s *privateSteps) fit(ctx context.Context) error {
+	return s.take(ctx, rundir.StageFit, phase.Coordinator{})
+}
+
+// score takes the phases on the held-out units. models are those to test, as phase.Models encodes them.
+func (s *privateSteps) score(ctx context.Context, models []byte) error {
+	if s.lacking != nil {
+		return s.lacking
+	}
+	return s.take(ctx, stageScore, phase.Coordinator{Classifier: models})
+}
+
+// take brings a stage's phases to their end, saves what they released and marks the stage as done.
+func (s *privateSteps) take(ctx context.Context, stage string, given phase.Coordinator) error {
+	phases, learners, err := s.newPhases(stage, given)
 	if err != nil {
 		return err
 	}
@@ -55,20 +85,21 @@ func (s *privateSteps) take(ctx context.Context, stage string, scored []byte) er
 	if err != nil {
 		return err
 	}
-	included, err := runPhases(ctx, s.prepared, c, phases, learners)
+	included, err := s.runPhases(ctx, c, phases, learners)
 	if err != nil {
 		return err
 	}
-	if err := saveLearners(ctx, s.prepared, s.workers, included); err != nil {
+	if err := s.save(ctx, included); err != nil {
 		return err
 	}
-	if err := s.exec.keepLedger(s.prepared, c); err != nil {
+	if err := s.ledger.keep(c); err != nil {
 		return err
 	}
 	if err := s.folder.MarkDone(stage); err != nil {
 		return err
 	}
-	if stage == stageScore || !s.Scored() || len(included) < len(learners) { // the last one: see narrowTo
+	// No private step follows the score, a fit without one, or a fit that left a phase out (see narrowTo).
+	if stage == stageScore || !s.Scored() || len(included) < len(learners) {
 		c.ResultsKept()
 		s.close()
 	}
@@ -78,7 +109,7 @@ func (s *privateSteps) take(ctx context.Context, stage string, scored []byte) er
 // open starts the workers and opens the ledger, the first time that it is called.
 func (s *privateSteps) open(ctx context.Context) (*coordinator.Coordinator, error) {
 	if s.opened == nil {
-		var provide func(term uint64) (fleet.Fleet, error) // without images, released steps are only replayed
+		var provide fleetProvider // without images, released steps are only replayed
 		if s.data != nil {
 			workers, err := s.workers.start(ctx)
 			if err != nil {
@@ -87,7 +118,7 @@ func (s *privateSteps) open(ctx context.Context) (*coordinator.Coordinator, erro
 			provide = workers.Provide
 		}
 		var err error
-		if s.opened, err = openCoordinator(ctx, s.prepared, provide); err != nil {
+		if s.opened, err = s.ledger.open(ctx, provide); err != nil {
 			return nil, err
 		}
 	}
@@ -102,27 +133,29 @@ func (s *privateSteps) close() {
 }
 
 // newPhases pairs a stage's mechanisms with their learners and units.
-func newPhases(p *prepared, scored []byte) (phases []coordinator.Phase, _ []phase.Learner, _ error) {
-	units := countUnits(p, scored != nil)
-	mechanisms, learners, err := p.Learners(scored != nil, phase.Coordinator{TestMode: p.testMode(), Classifier: scored})
+func (s *privateSteps) newPhases(stage string, given phase.Coordinator) (phases []coordinator.Phase, _ []phase.Learner, _ error) {
+	heldOut := stage == stageScore
+	units := s.countUnits(heldOut)
+	given.TestMode = s.testMode
+	mechanisms, learners, err := s.Learners(heldOut, given)
 	for i, m := range mechanisms {
 		phases = append(phases, coordinator.Phase{Mechanism: m, Examples: units, Learner: learners[i]})
-		if p.opts.intercept != nil {
-			phases[i].Learner = p.opts.intercept(m, learners[i])
+		if s.intercept != nil {
+			phases[i].Learner = s.intercept(m, learners[i])
 		}
 	}
 	return phases, learners, err
 }
 
 // countUnits returns how many units the fit, or else the score, samples from.
-func countUnits(p *prepared, score bool) int {
+func (s *privateSteps) countUnits(score bool) int {
 	switch {
-	case p.data == nil:
+	case s.data == nil:
 		return 0
-	case score && p.data.Scored != nil:
-		return p.data.Scored.Units.Len()
+	case score && s.data.Scored != nil:
+		return s.data.Scored.Units.Len()
 	}
-	training, heldOut := p.Split(p.data.Train.Images, p.data.Train.Units)
+	training, heldOut := s.Split(s.data.Train.Images, s.data.Train.Units)
 	if score {
 		return heldOut.Len()
 	}
@@ -131,26 +164,26 @@ func countUnits(p *prepared, score bool) int {
 
 // runPhases takes phases to their end, and reports their progress. It returns the learners whose
 // results the model includes.
-func runPhases(
-	ctx context.Context, p *prepared, c *coordinator.Coordinator, phases []coordinator.Phase, learners []phase.Learner,
+func (s *privateSteps) runPhases(
+	ctx context.Context, c *coordinator.Coordinator, phases []coordinator.Phase, learners []phase.Learner,
 ) (included []phase.Learner, _ error) {
-	lines, err := p.folder.Metrics()
+	lines, err := s.folder.Metrics()
 	if err != nil {
 		return nil, err
 	}
-	events, _, err := metrics.OpenEvents(p.folder)
+	events, _, err := metrics.OpenEvents(s.folder)
 	if err != nil {
 		return nil, errors.Join(err, lines.Close())
 	}
 	descent, _ := phase.Find[*dpsgd.Learner](learners)
-	w := &watcher{prepared: p, metrics: lines, events: events, learner: descent, coordinator: c}
+	w := &watcher{workspace: s.workspace, id: s.id, spent: s.spent, metrics: lines, events: events, learner: descent, coordinator: c}
 	for i := 0; i < len(phases) && err == nil; i++ {
 		if err = c.Run(ctx, phases[i:i+1], w.observe); err != nil {
 			break
 		}
-		run, _ := c.Ledger().Run(p.runID())
+		run, _ := c.Ledger().Run(s.id)
 		var include bool
-		if include, err = finishShort(p.Plan, run, phases[i].Mechanism.Phase, learners[i]); include {
+		if include, err = finishShort(s.Plan, run, phases[i].Mechanism.Phase, learners[i]); include {
 			included = append(included, learners[i])
 		}
 	}
@@ -162,10 +195,10 @@ func runPhases(
 	return included, cmp.Or(err, w.err, lines.Close(), events.Close())
 }
 
-// saveLearners writes the learners' results into share/.
-func saveLearners(ctx context.Context, p *prepared, workers *workerPool, learners []phase.Learner) error {
-	out := &phase.Output{Folder: p.folder, Recipe: newRecipe(p), Device: drawnOn(p)}
-	out.PostProcess = func(fit *phase.Fit) ([]byte, error) { return postProcess(ctx, p, workers, fit) }
+// save writes the learners' results into share/.
+func (s *privateSteps) save(ctx context.Context, learners []phase.Learner) error {
+	out := &phase.Output{Folder: s.folder, Recipe: s.models.newRecipe(), Device: s.drawnOn()}
+	out.PostProcess = func(fit *phase.Fit) ([]byte, error) { return s.postProcess(ctx, fit) }
 	for _, l := range learners {
 		if err := l.Save(out); err != nil {
 			return err
@@ -175,9 +208,9 @@ func saveLearners(ctx context.Context, p *prepared, workers *workerPool, learner
 }
 
 // drawnOn returns the device type that the adapter names, for whoever wants the run's own images again.
-func drawnOn(p *prepared) string {
-	kinds := p.exec.computedOn(p)
-	if len(kinds) != 1 || p.Spec.Sites != nil { // all sites have the same file
+func (s *privateSteps) drawnOn() string {
+	kinds := s.ledger.computedOn()
+	if len(kinds) != 1 || s.Spec.Sites != nil { // all sites have the same file
 		return ""
 	}
 	return choice.Named(kinds[0])

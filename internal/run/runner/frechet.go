@@ -6,6 +6,7 @@ import (
 	"runtime"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/nn/classifier"
 	"github.com/dploda/dploda/internal/run/evaluate"
 	"github.com/dploda/dploda/pipeline/results"
@@ -38,19 +39,19 @@ func tryFeatures(ctx context.Context, p *prepared) error {
 
 // frechet compares the synthetic images with real held-out ones, and as many real
 // training images with the same; nil without features.
-func frechet(ctx context.Context, p *prepared, synthetic dataset.Dataset) (*results.Frechet, error) {
-	if p.features == nil {
+func (public publicImages) frechet(ctx context.Context, dev device.Device, synthetic dataset.Dataset) (*results.Frechet, error) {
+	if public.features == nil {
 		return nil, nil
 	}
-	training := evaluate.Spread(p.data.Train.Images, synthetic.Len())
+	training := evaluate.Spread(public.train, synthetic.Len())
 	report := &results.Frechet{
-		SyntheticImages: synthetic.Len(), RealImages: p.test.Len(), TrainingImages: training.Len(),
-		Features: p.features.Name, FeaturesHash: p.features.Hash, Dimensions: p.features.Dimensions,
+		SyntheticImages: synthetic.Len(), RealImages: public.test.Len(), TrainingImages: training.Len(),
+		Features: public.features.Name, FeaturesHash: public.features.Hash, Dimensions: public.features.Dimensions,
 	}
 	var fitted [3]*classifier.Gaussian
-	for i, images := range []classifier.Images{p.test, synthetic, training} {
+	for i, images := range []classifier.Images{public.test, synthetic, training} {
 		var err error
-		if fitted[i], err = p.features.Gaussian(ctx, p.dev, runtime.NumCPU(), images); err != nil {
+		if fitted[i], err = public.features.Gaussian(ctx, dev, runtime.NumCPU(), images); err != nil {
 			return nil, err
 		}
 	}

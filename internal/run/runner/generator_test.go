@@ -28,15 +28,15 @@ func trained(t testing.TB, r *prepared) *model {
 	if err := a.SetFlat(flat); err != nil {
 		t.Fatal(err)
 	}
-	m := &model{Generator: newGenerator(r, a)}
+	m := &model{Generator: r.models().newGenerator(a), from: r.models()}
 	_, learners, err := r.Learners(false, phase.Coordinator{})
 	must(t, err)
 	if fit, ok := phase.Find[*phase.Fit](learners); ok {
 		file, err := fit.Encode()
 		must(t, err)
-		recipe := newRecipe(r)
+		recipe := r.models().newRecipe()
 		fit.Describe(recipe, sampler.Hash(file))
-		m, err = newModel(r, a, *recipe, map[string][]byte{fit.File: file})
+		m, err = r.models().newModel(a, *recipe, map[string][]byte{fit.File: file})
 		must(t, err)
 	}
 	return m
@@ -48,7 +48,7 @@ func TestAnImageIsAFunctionOfItsIndex(t *testing.T) {
 	for _, kind := range []string{"ddpm", "ddim", "dpm++"} {
 		r.Spec.Sample.Sampler, r.Spec.Sample.Steps = kind, 3
 		images := func(chain []sampler.Link, n, threads int) [][]byte {
-			g := newGenerator(r, m.Adapter)
+			g := r.models().newGenerator(m.Adapter)
 			g.Chain, g.Threads = chain, threads
 			d, err := g.Sample(context.Background(), n)
 			if err != nil {
@@ -84,7 +84,7 @@ func TestAnImageIsAFunctionOfItsIndex(t *testing.T) {
 
 func TestAdaptersAreOffOutsideTheirTimes(t *testing.T) {
 	r := tinyRun(t)
-	g := newGenerator(r, trained(t, r).Adapter)
+	g := r.models().newGenerator(trained(t, r).Adapter)
 	d, err := g.Compile()
 	if err != nil {
 		t.Fatal(err)
@@ -93,7 +93,7 @@ func TestAdaptersAreOffOutsideTheirTimes(t *testing.T) {
 		t.Error("time_range [0, 0.8] samples with adapters at all times")
 	}
 	r = tinyRun(t, "time_range: [0, 0.8]", "time_range: [0, 1]", "batch: 16", everyone)
-	if d, err = newGenerator(r, trained(t, r).Adapter).Compile(); err != nil || d.Denoiser.Base != nil {
+	if d, err = r.models().newGenerator(trained(t, r).Adapter).Compile(); err != nil || d.Denoiser.Base != nil {
 		t.Errorf("time_range [0, 1] needs no plain network (error %v)", err)
 	}
 }
@@ -114,7 +114,7 @@ func TestTrainedWeightsAreOffOutsideTheirTimes(t *testing.T) {
 					a.Tensor(p.Name)[0] += change
 				}
 			}
-			g := newGenerator(r, a)
+			g := r.models().newGenerator(a)
 			g.Times = times
 			d, err := g.Sample(context.Background(), 1)
 			if err != nil {
@@ -134,7 +134,7 @@ func TestTrainedWeightsAreOffOutsideTheirTimes(t *testing.T) {
 
 func TestPublicClasses(t *testing.T) {
 	r := tinyRun(t)
-	d, err := publicModel(r).Sample(context.Background(), 4)
+	d, err := r.models().publicModel().Sample(context.Background(), 4)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -145,7 +145,7 @@ func TestPublicClasses(t *testing.T) {
 	if got := []int{d.Label(0), d.Label(1), d.Label(2)}; !slices.Equal(got, []int{0, 1, 0}) {
 		t.Errorf("images of the classes %v", got)
 	}
-	g := publicModel(r)
+	g := r.models().publicModel()
 	g.Classes = g.Classes[1:]
 	if _, err := g.Sample(context.Background(), 4); err == nil {
 		t.Error("a wrong number of public classes is accepted")
@@ -170,5 +170,5 @@ func saveModel(r *prepared, m *model) error {
 	if err := descent.Apply(0, make([]int32, mechanisms[r.TrainerIndex].Dim)); err != nil { // moves no weight
 		return err
 	}
-	return saveLearners(context.Background(), r, nil, learners)
+	return stepsOf(r).save(context.Background(), learners)
 }

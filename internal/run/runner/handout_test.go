@@ -62,7 +62,7 @@ func TestOthersTakeOverThePiecesThatAreLeft(t *testing.T) {
 			}
 			return staff[0], nil
 		}}
-		times, m := samplingClock(r, workers), trained(t, r)
+		times, m := samplingClock(r.workspace, workers), trained(t, r)
 		d := &dispatcher{workers, partial, r.folder, r.obs}
 		for range 2 { // the second time all are there
 			_, _, err = d.draw(t.Context(), imageOrder{model: m, images: len(done)})

@@ -65,8 +65,8 @@ func asBegun(s *session, id *rundir.Identity, data *rundata.Data) *rundata.Data 
 	if begun := data.AsBegun(id); begun != nil || id.Inventory != nil {
 		return begun
 	}
-	run, known := s.exec.recorded(id)
-	state, err := s.exec.stateDir()
+	run, known := s.exec.intake.recorded(id)
+	state, err := s.opts.stateDir(s.Spec)
 	if !known || err != nil {
 		return nil
 	}
@@ -141,7 +141,7 @@ func testRunID(testSeed uint64) (id [16]byte) {
 // drawID returns the id that the draws of samples depend on: the run's own or, in test mode, the same
 // for every run with the seed, whatever the ledger calls it.
 func (p *prepared) drawID() [16]byte {
-	if p.testMode() {
+	if p.testMode {
 		return testRunID(*p.opts.TestSeed)
 	}
 	return p.identity.RunID

@@ -3,6 +3,7 @@ package runner
 import (
 	"cmp"
 	"context"
+	"path/filepath"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/data/tags"
@@ -38,19 +39,19 @@ func Preflight(ctx context.Context, spec *config.RunSpec, opts RunOptions) error
 }
 
 func newSource(spec *config.RunSpec, opts RunOptions, exec executor) rundata.Source {
-	reader := rundata.CachingReader(cacheDir(spec, opts, exec))
+	reader := rundata.CachingReader(cacheDir(spec, opts))
 	reader.Read = opts.Read
-	reader.Begun = exec.begun()
+	reader.Begun = exec.intake.begun()
 	return rundata.Source{Spec: spec, Folder: opts.Data, Reader: reader}
 }
 
 // cacheDir returns the state folder in which decoded images are kept, or "". A throw-away one would
 // keep them for nobody.
-func cacheDir(spec *config.RunSpec, opts RunOptions, exec executor) string {
+func cacheDir(spec *config.RunSpec, opts RunOptions) string {
 	if opts.throwAwayLedger(spec) || spec.Data.Drawn() {
 		return ""
 	}
-	state, err := exec.stateDir()
+	state, err := opts.stateDir(spec)
 	if err == nil {
 		state, err = disk.Abs(state)
 	}
@@ -58,6 +59,18 @@ func cacheDir(spec *config.RunSpec, opts RunOptions, exec executor) string {
 		return ""
 	}
 	return state
+}
+
+// stateDir returns the folder of the ledger, keys and checkpoints. The demo and test runs get one
+// inside their run folder.
+func (o RunOptions) stateDir(spec *config.RunSpec) (string, error) {
+	switch {
+	case o.Replica != nil:
+		return o.State, nil
+	case o.throwAwayLedger(spec), o.Demo && o.State == "":
+		return filepath.Join(o.Out, "private", "state"), nil
+	}
+	return statedir.Dir(o.State)
 }
 
 // throwAwayLedger reports whether the run has a ledger of its own, whatever site there is.
@@ -89,7 +102,7 @@ func readImages(s *session, source rundata.Source) (data *rundata.Data, test dat
 
 func checkImages(s *session, source rundata.Source, data *rundata.Data, test dataset.Dataset) error {
 	likenesses := func(key []byte) ([]tags.Tag, error) { return dataset.Likenesses(key, withTest(data, test)...) }
-	if err := s.exec.screen(s, likenesses); err != nil {
+	if err := s.exec.intake.screen(s, likenesses); err != nil {
 		return err
 	}
 	if opened, ok := data.Train.Images.(*dataset.Opened); ok && s.opts.Owner != nil {

@@ -181,7 +181,7 @@ var writers = map[string]func(t testing.TB, dir string) written{
 	"run": func(t testing.TB, dir string) written {
 		f := inspectedFolder(t, dir)
 		must(t, f.MarkDone(rundir.MarkAdmitted))
-		must(t, f.MarkDone(rundir.StageFinetune))
+		must(t, f.MarkDone(rundir.StageFit))
 		must(t, f.Close())
 		return written{dir, "run", "the folder of run cats, which is not complete: the same command goes on with it",
 			[]string{"stages done            finetune\n", "admitted to a ledger   yes", "metrics                2 lines, steps 4 to 9"},
@@ -192,7 +192,7 @@ var writers = map[string]func(t testing.TB, dir string) written{
 		text, err := inspectedReport().JSON()
 		must(t, err)
 		must(t, f.WriteFile(filepath.Join("share", "report.json"), text))
-		for _, stage := range []string{rundir.MarkAdmitted, rundir.StageFinetune, rundir.StageSample, rundir.StageReport} {
+		for _, stage := range []string{rundir.MarkAdmitted, rundir.StageFit, rundir.StageSample, rundir.StageReport} {
 			must(t, f.MarkDone(stage))
 		}
 		must(t, f.Close())

@@ -46,7 +46,7 @@ func backUpIdentity(p *prepared, state string) error {
 // recallIdentity gives a new run folder the identity of the joint run that the state folder has begun. It returns
 // an fs.ErrNotExist if there is none.
 func recallIdentity(s *session, id *rundir.Identity) error {
-	state, err := s.exec.stateDir()
+	state, err := s.opts.stateDir(s.Spec)
 	if err != nil {
 		return err
 	}

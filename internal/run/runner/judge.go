@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/nn/classifier"
 	"github.com/dploda/dploda/internal/nn/encoder"
 	"github.com/dploda/dploda/internal/phase"
@@ -22,7 +23,9 @@ import (
 
 // judge fills in what a report says of the synthetic images.
 type judge struct {
-	*prepared
+	workspace
+	public    publicImages
+	dev       device.Device
 	stage     *dispatcher
 	out       *report.Run
 	report    *results.Report
@@ -33,14 +36,15 @@ type judge struct {
 // judgeSamples draws the report's pictures, trains its classifiers and, where the real images are declared
 // public, compares with those.
 func judgeSamples(
-	ctx context.Context, p *prepared, d *dispatcher, s *samples, out *report.Run, rep *results.Report,
+	ctx context.Context, w workspace, d *dispatcher, in reportInputs, out *report.Run, rep *results.Report,
 ) error {
-	reportTrial(p, s.model, rep)
-	synthetic, err := s.read(ctx, p, d)
+	s := in.samples
+	reportTrial(w.Spec, s.model, rep)
+	synthetic, err := s.read(ctx, d)
 	if err != nil {
 		return err
 	}
-	j := &judge{p, d, out, rep, s.model, synthetic}
+	j := &judge{w, in.public, in.dev, d, out, rep, s.model, synthetic}
 	var before dataset.Dataset
 	if n := out.BeforeImages(); n > 0 {
 		untrained := phase.Ablation{Title: "images before fine-tuning", Untrained: true, Images: n}
@@ -57,12 +61,12 @@ func judgeSamples(
 	}
 	// While the workers train, this process does what needs none of them.
 	g, both := errgroup.WithContext(ctx)
-	g.Go(func() error { return d.train(both, realImages(p), planned, forecastSteps(out.Plan)) })
+	g.Go(func() error { return d.train(both, j.public.inputs(&w.Run), planned, forecastSteps(out.Plan)) })
 	g.Go(func() error { return j.describe(both, before) })
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	if p.Spec.Data.Public && len(rep.Classifiers) > 0 {
+	if w.Spec.Data.Public && len(rep.Classifiers) > 0 {
 		rep.ClassifierAccuracy = &rep.Classifiers[0].Test.Right
 	}
 	if err := j.labels(ctx); err != nil {
@@ -116,12 +120,12 @@ func (j *judge) planTrainings(ctx context.Context, before dataset.Dataset) (*tra
 func (j *judge) planBaselines(ctx context.Context, before dataset.Dataset, planned *trainings) error {
 	rep, n := j.report, j.out.BaselineImages()
 	planned.addScore(evaluate.Training{Set: "before", First: n, Score: evaluate.ScorePlain}, before, &rep.BaseAccuracy)
-	rep.RealImages = min(j.synthetic.Len(), j.data.Train.Images.Len())
+	rep.RealImages = min(j.synthetic.Len(), j.public.train.Len())
 	onReal := evaluate.Training{Set: evaluate.RealImages, First: rep.RealImages, Score: evaluate.ScorePlain}
 	planned.addScore(onReal, nil, &rep.RealAccuracy)
 	// No classifier can learn from fewer than two classes.
 	if rep.NoPublicClasses = j.Base.PublicClasses() < 2; !rep.NoPublicClasses {
-		order := imageOrder{model: publicModel(j.prepared), images: n, title: "the base's public classes"}
+		order := imageOrder{model: j.model.from.publicModel(), images: n, title: "the base's public classes"}
 		public, _, err := j.stage.draw(ctx, order)
 		if err != nil {
 			return err
@@ -149,7 +153,7 @@ func (j *judge) drawAblation(ctx context.Context, a phase.Ablation) (dataset.Dat
 	if a.Title == "" {
 		return j.synthetic, nil
 	}
-	part, err := ablated(j.prepared, j.model, a.Untrained, a.Files...)
+	part, err := j.model.ablated(a.Untrained, a.Files...)
 	if err != nil {
 		return nil, err
 	}
@@ -162,15 +166,15 @@ func (j *judge) describe(ctx context.Context, before dataset.Dataset) (err error
 	if err := j.out.DrawSamples(j.model.Generator, j.synthetic, before, j.report); err != nil || !j.Spec.Data.Public {
 		return err
 	}
-	train := j.data.Train.Images
+	train := j.public.train
 	if err := j.out.DrawComparison(train, j.synthetic); err != nil {
 		return err
 	}
-	if j.report.Frechet, err = frechet(ctx, j.prepared, j.synthetic); err != nil || j.Classless() {
+	if j.report.Frechet, err = j.public.frechet(ctx, j.dev, j.synthetic); err != nil || j.Classless() {
 		return err
 	}
-	predicted := classifier.FitCentroids(train, len(j.Classes)).Predict(j.test)
-	j.report.NearestCentroidAccuracy = new(classifier.Accuracy(j.test, predicted))
+	predicted := classifier.FitCentroids(train, len(j.Classes)).Predict(j.public.test)
+	j.report.NearestCentroidAccuracy = new(classifier.Accuracy(j.public.test, predicted))
 	return nil
 }
 
@@ -178,7 +182,7 @@ func (j *judge) describe(ctx context.Context, before dataset.Dataset) (err error
 func (j *judge) labels(ctx context.Context) (err error) {
 	rep := j.report
 	if j.Spec.Data.Public && len(j.Attributes) > 0 {
-		if rep.Labels, err = exact.Labels(ctx, j.Plan, j.folder.Share(), j.test, dataset.AttributesOf(j.test)); err != nil {
+		if rep.Labels, err = exact.Labels(ctx, j.Plan, j.folder.Share(), j.public.test, dataset.AttributesOf(j.public.test)); err != nil {
 			return err
 		}
 	}
@@ -198,8 +202,8 @@ func (j *judge) labels(ctx context.Context) (err error) {
 // regions gives an exact Dice for images declared public.
 func (j *judge) regions(ctx context.Context) (err error) {
 	if j.Spec.Data.Public && !j.Regions.Empty() {
-		all := evaluate.Subset{Dataset: j.test, IDs: encoder.All(j.test)}
-		j.report.Segmentation, err = exact.Regions(ctx, j.Plan, j.source, j.folder.Share(), all, j.obs)
+		all := evaluate.Subset{Dataset: j.public.test, IDs: encoder.All(j.public.test)}
+		j.report.Segmentation, err = exact.Regions(ctx, j.Plan, j.public.source, j.folder.Share(), all, j.obs)
 	}
 	return err
 }

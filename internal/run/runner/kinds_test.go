@@ -190,8 +190,8 @@ func TestTheAdapterNamesItsKind(t *testing.T) {
 	for kind, want := range map[string]string{
 		"cuda-sm90-bf16-v2-256": "", "cpu-f32-4": "cpu-f32-4", "cpu-bf16-1": "cpu-bf16-1",
 	} {
-		if r.kinds = []string{kind}; drawnOn(r) != want {
-			t.Errorf("on %s it names %q, want %q", kind, drawnOn(r), want)
+		if r.kinds = []string{kind}; stepsOf(r).drawnOn() != want {
+			t.Errorf("on %s it names %q, want %q", kind, stepsOf(r).drawnOn(), want)
 		}
 	}
 }

@@ -239,7 +239,7 @@ func TestAWorkerEncodesOnlyWhileThatIsOfUse(t *testing.T) {
 	if _, err := (&tasks.Provider{Process: ended}).New(jobOnFolder(t, r)); !errors.Is(err, context.Canceled) {
 		t.Errorf("a worker that is to end: %v", err)
 	}
-	must(t, r.folder.MarkDone(rundir.StageFinetune))
+	must(t, r.folder.MarkDone(rundir.StageFit))
 	if byPhase, err := (&tasks.Provider{Process: ended}).New(jobOnFolder(t, r)); err != nil || byPhase[tasks.PhaseSample] == nil || byPhase[phaseFinetune] != nil {
 		t.Errorf("after the private steps: %v, %v", byPhase, err)
 	}

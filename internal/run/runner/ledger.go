@@ -17,6 +17,28 @@ import (
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 
+// fleetProvider returns the workers of a raft term. It is nil if no step is to be taken.
+type fleetProvider = func(term uint64) (fleet.Fleet, error)
+
+// runLedger is the ledger as one prepared run uses it.
+type runLedger interface {
+	ledgerReader
+	// open has the ledger admit the run, unless it has already, and returns the coordinator of its steps.
+	open(ctx context.Context, workers fleetProvider) (*admitted, error)
+	// keep is called after a stage of private steps, so that read finds that stage's charges.
+	keep(c *coordinator.Coordinator) error
+	// computedOn returns the device types of the run's last step.
+	computedOn() []string
+}
+
+// ledgerReader is the part of a runLedger that the report needs.
+type ledgerReader interface {
+	read(ctx context.Context) (ledger.View, error)
+	// retaken returns the device types on which a step was computed although its Plan named others. The
+	// ledger learns of such a change only from the next Plan, and a run's last step has no next Plan.
+	retaken() []string
+}
+
 // admitted is a coordinator whose ledger knows the run.
 type admitted struct {
 	*coordinator.Coordinator
@@ -29,8 +51,8 @@ func (a *admitted) close() {
 }
 
 // admit has the ledger admit the run, if it has not yet, and returns what the ledger knows.
-func admit(ctx context.Context, p *prepared) (ledger.View, error) {
-	c, err := openCoordinator(ctx, p, nil)
+func admit(ctx context.Context, l runLedger) (ledger.View, error) {
+	c, err := l.open(ctx, nil)
 	if err != nil {
 		return ledger.View{}, err
 	}
@@ -38,11 +60,12 @@ func admit(ctx context.Context, p *prepared) (ledger.View, error) {
 	return c.Ledger(), nil
 }
 
-// openCoordinator opens the ledger for a run, and admits the run. workers may be nil if no step is to be taken.
+// openCoordinator is what both executors share of runLedger.open. open wraps coordinator.Open.
 func openCoordinator(
-	ctx context.Context, p *prepared, workers func(term uint64) (fleet.Fleet, error),
+	ctx context.Context, p *prepared, workers fleetProvider,
+	open func(context.Context, coordinator.Options) (*coordinator.Coordinator, error),
 ) (*admitted, error) {
-	state, err := p.exec.stateDir()
+	state, err := p.opts.stateDir(p.Spec)
 	if err != nil {
 		return nil, err
 	}
@@ -50,18 +73,15 @@ func openCoordinator(
 	if err != nil {
 		return nil, err
 	}
-	joint, hangUp := joinSites(p.Spec.Sites, state, p.exec.profile().unattended)
-	c, err := p.exec.openLedger(ctx, p, coordinator.Options{
-		StateDir:   state,
-		Run:        run,
-		Resume:     p.folder.Done(rundir.MarkAdmitted),
-		Keep:       func() error { return storeIdentity(p.folder, p.identity) },
-		Fleet:      workers,
-		Arithmetic: ledger.Arithmetic(p.kinds),
-		Kinds:      declaredSpeeds(p.Spec.Workers, p.kinds),
-		Retake: func(ctx context.Context, arithmetic string) error {
-			return p.exec.retake(ctx, p, ledger.KindsOf(arithmetic))
-		},
+	joint, hangUp := joinSites(p.Spec.Sites, state, p.exec.unattended)
+	c, err := open(ctx, coordinator.Options{
+		StateDir:        state,
+		Run:             run,
+		Resume:          p.folder.Done(rundir.MarkAdmitted),
+		Keep:            func() error { return storeIdentity(p.folder, p.identity) },
+		Fleet:           workers,
+		Arithmetic:      ledger.Arithmetic(p.kinds),
+		Kinds:           declaredSpeeds(p.Spec.Workers, p.kinds),
 		Joint:           joint,
 		TestSeed:        p.opts.TestSeed,
 		Logger:          p.log,
@@ -88,7 +108,7 @@ func openCoordinator(
 
 // ledgerIdentity returns what the ledger freezes when it admits the run.
 func ledgerIdentity(p *prepared) (coordinator.RunIdentity, error) {
-	budget, err := privacy.Budget(p.Spec.Privacy.Epsilon, p.Spec.Privacy.Delta, p.testMode())
+	budget, err := privacy.Budget(p.Spec.Privacy.Epsilon, p.Spec.Privacy.Delta, p.testMode)
 	if err != nil {
 		return coordinator.RunIdentity{}, err
 	}

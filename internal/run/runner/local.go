@@ -7,17 +7,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"path/filepath"
 	"runtime"
 	"strings"
 	"time"
 
-	"github.com/dploda/dploda/coordinator"
-	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/format/owner"
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
@@ -27,7 +23,6 @@ import (
 	"github.com/dploda/dploda/internal/phase/parts"
 	"github.com/dploda/dploda/internal/run/crew"
 	"github.com/dploda/dploda/internal/run/keystore"
-	"github.com/dploda/dploda/internal/run/report/metrics"
 	"github.com/dploda/dploda/internal/run/runner/rundata"
 	"github.com/dploda/dploda/internal/run/runner/tasks"
 	"github.com/dploda/dploda/internal/run/runplan"
@@ -36,7 +31,6 @@ import (
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/worker"
 )
 
@@ -66,7 +60,12 @@ func (l *local) finishing() bool { return l.opts.Finish != nil && l.opts.Finish(
 func (l *local) profile() profile {
 	threads := runplan.Threads(l.spec.Workers)
 	return profile{
-		workerThreads: threads, workerCards: runplan.Cards(l.spec.Workers), probeThreads: threads, imageCopies: 1, beginAnew: "begin a new run with another --out",
+		storedConfig:  l.storedConfig(),
+		workerThreads: threads,
+		workerCards:   runplan.Cards(l.spec.Workers),
+		probeThreads:  threads,
+		imageCopies:   1,
+		beginAnew:     "begin a new run with another --out",
 	}
 }
 
@@ -111,7 +110,7 @@ func (l *local) job(p *prepared) (_ []byte, err error) {
 		return nil, err
 	}
 	job.Threads = runplan.Threads(spec.Workers)
-	job.Kept = cacheDir(p.Spec, l.opts, l)
+	job.Kept = cacheDir(p.Spec, l.opts)
 	job.EncoderSettings = p.Encoder.Settings()
 	return json.Marshal(job)
 }
@@ -119,15 +118,15 @@ func (l *local) job(p *prepared) (_ []byte, err error) {
 // encodeImages computes the latents once, on all cores, if steps are left that need them. Workers in
 // this process share the result; worker processes find it in the cache.
 func (l *local) encodeImages(ctx context.Context, p *prepared) (*autoencoder.Latents, error) {
-	kept, processes := rundata.KeptIn(cacheDir(p.Spec, l.opts, l)), p.Spec.Workers.Processes
-	if p.Base.Autoencoder == nil || p.data == nil || p.folder.Done(rundir.StageFinetune) || processes && kept.Folder == "" {
+	kept, processes := rundata.KeptIn(cacheDir(p.Spec, l.opts)), p.Spec.Workers.Processes
+	if p.Base.Autoencoder == nil || p.data == nil || p.folder.Done(rundir.StageFit) || processes && kept.Folder == "" {
 		return nil, nil
 	}
 	folder, err := inputs.Folder(p.Spec.Data, l.opts.Data)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := admit(ctx, p); err != nil { // a refusal is to come now, not after hours
+	if _, err := admit(ctx, localLedger{p}); err != nil { // a refusal is to come now, not after hours
 		return nil, err
 	}
 	p.obs.Stage("compute the images' latents")
@@ -154,20 +153,12 @@ func (l *local) storedConfig() *config.RunSpec {
 	return &stored
 }
 
-// stateDir returns the site's state folder or, for the demo and for test runs, one in the run folder.
-func (l *local) stateDir() (string, error) {
-	if l.opts.throwAwayLedger(l.spec) || l.opts.Demo && l.opts.State == "" {
-		return filepath.Join(l.opts.Out, "private", "state"), nil
-	}
-	return statedir.Dir(l.opts.State)
-}
-
 func (l *local) begun() bool {
 	return disk.Exists(l.opts.Out, rundir.IdentityFile) || disk.Exists(l.opts.Out, "stages", rundir.MarkAdmitted)
 }
 
 func (l *local) recorded(id *rundir.Identity) (ledger.RunView, bool) {
-	state, err := l.stateDir()
+	state, err := l.opts.stateDir(l.spec)
 	if id == nil || err != nil {
 		return ledger.RunView{}, false
 	}
@@ -189,7 +180,7 @@ func (l *local) screen(s *session, likenesses func(key []byte) ([]tags.Tag, erro
 func (l *local) newIdentity(s *session, data *rundata.Data) (*rundir.Identity, error) {
 	if s.folder.Done(rundir.MarkAdmitted) {
 		return nil, fmt.Errorf("%s is missing, by which the ledger knows this run: bring it back, or %s",
-			s.folder.Path(rundir.IdentityFile), l.profile().beginAnew)
+			s.folder.Path(rundir.IdentityFile), s.exec.beginAnew)
 	}
 	id := draftIdentity(s.Plan, data)
 	if id.Kinds == nil {
@@ -198,7 +189,7 @@ func (l *local) newIdentity(s *session, data *rundata.Data) (*rundir.Identity, e
 	switch {
 	case l.spec.Sites != nil:
 		id.RunID = l.spec.Sites.ID()
-		state, err := l.stateDir()
+		state, err := l.opts.stateDir(l.spec)
 		if err == nil {
 			_, err = keystore.Store{State: state, Sites: l.spec.Sites}.Secret()
 		}
@@ -209,63 +200,6 @@ func (l *local) newIdentity(s *session, data *rundata.Data) (*rundir.Identity, e
 		rand.Read(id.RunID[:])
 	}
 	return id, nil
-}
-
-func (l *local) openLedger(ctx context.Context, p *prepared, o coordinator.Options) (*coordinator.Coordinator, error) {
-	if err := statedir.RefuseCopy(o.StateDir); err != nil {
-		return nil, err
-	}
-	c, err := coordinator.Open(ctx, o)
-	if err != nil {
-		return nil, remedyForBudget(err, p, o.StateDir)
-	}
-	run, _ := c.Ledger().Run(p.runID())
-	if err = checkRollback(p.folder, run, o.StateDir); err == nil {
-		err = statedir.KeepPlace(o.StateDir)
-	}
-	if err == nil && l.spec.Sites != nil {
-		err = backUpIdentity(p, o.StateDir)
-	}
-	if err != nil {
-		c.Close()
-		return nil, err
-	}
-	return c, nil
-}
-
-// checkRollback refuses a ledger that has fewer charges than the run has told of: the state folder
-// was replaced by an older copy.
-func checkRollback(folder *rundir.Folder, run ledger.RunView, state string) error {
-	var last metrics.Line
-	if err := folder.LastMetrics(&last); err != nil {
-		return err
-	}
-	for _, p := range run.Phases {
-		if p.Mechanism.Phase == last.Phase && p.Charges < last.Charges {
-			return fmt.Errorf("the ledger in %s has %d charges of phase %q, and this run has told of %d (metrics.jsonl): "+
-				"it was rolled back, and what was spent since is not known; bring back the newest copy of that folder, "+
-				"or restore the ledger from a checkpoint, which counts what was lost", state, p.Charges, last.Phase, last.Charges)
-		}
-	}
-	return nil
-}
-
-// keepLedger copies the ledger into the run folder, since another run may have the state folder next.
-func (l *local) keepLedger(p *prepared, c *coordinator.Coordinator) error {
-	return p.folder.WriteFile(filepath.Join("private", privacy.LedgerFile), c.Export())
-}
-
-func (l *local) readLedger(_ context.Context, p *prepared) (ledger.View, error) {
-	path := p.folder.Private(privacy.LedgerFile)
-	events, err := privacy.ReadLedger(path)
-	if err != nil {
-		return ledger.View{}, err
-	}
-	view, err := domain.Verify(events)
-	if err != nil {
-		return view, fmt.Errorf("%s is damaged: %w", path, err)
-	}
-	return view, nil
 }
 
 // kinds refuses a new run whose config names another device type. A run that has begun goes on on what there is.
@@ -279,23 +213,8 @@ func (l *local) kinds(s *session, _ []string, own string) ([]string, error) {
 	return []string{own}, nil
 }
 
-func (l *local) computedOn(p *prepared) []string { return p.kinds }
-
-func (l *local) retake(_ context.Context, p *prepared, kinds []string) error {
-	p.identity.Retaken = ledger.AddKinds(p.identity.Retaken, kinds...)
-	return storeIdentity(p.folder, p.identity)
-}
-
-func (l *local) retaken(p *prepared) []string { return p.identity.Retaken }
-
-// deliverRefusal leaves the details in the error, which goes to the owner's terminal.
-func (l *local) deliverRefusal(_ *rundir.Folder, err error, _ *owner.Error) error { return err }
-
-// deliverRemarks does nothing: RunOptions.Owner has heard them.
-func (l *local) deliverRemarks(*prepared) {}
-
 func (l *local) term() uint64 { return 0 }
 
-func (l *local) tally(p *prepared, _ int) (workers, resumed int, _ error) {
-	return l.spec.Workers.Count, p.timings.Resumed, nil
+func (l *local) tally(w workspace, _ int) (workers, resumed int, _ error) {
+	return l.spec.Workers.Count, w.timings.Resumed, nil
 }

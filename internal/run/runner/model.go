@@ -9,9 +9,12 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/method"
 	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/internal/run/runner/tasks"
+	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -21,12 +24,26 @@ type model struct {
 	*sampler.Generator
 	recipe results.Recipe
 	files  map[string][]byte // by their names in share/
+	from   modelSource
 }
 
-// loadModel reads what the private phases left in share/.
-func loadModel(p *prepared) (*model, error) {
-	path := p.folder.Share(sampler.AdapterFile)
-	a, err := adapter.Load(path, p.Base.Base)
+// modelSource makes a run's models from its base and from the files in share/.
+type modelSource struct {
+	*runplan.Plan
+	folder          *rundir.Folder
+	dev             device.Device
+	drawID          [16]byte // see prepared.drawID
+	encoderSettings string
+}
+
+func (p *prepared) models() modelSource {
+	return modelSource{p.Plan, p.folder, p.dev, p.drawID(), p.identity.EncoderSettings}
+}
+
+// load reads what the private phases left in share/.
+func (s modelSource) load() (*model, error) {
+	path := s.folder.Share(sampler.AdapterFile)
+	a, err := adapter.Load(path, s.Base.Base)
 	if err != nil {
 		return nil, err
 	}
@@ -35,70 +52,70 @@ func loadModel(p *prepared) (*model, error) {
 		return nil, fmt.Errorf("%s %w", path, err)
 	}
 	files := map[string][]byte{}
-	for _, own := range p.Phases {
+	for _, own := range s.Phases {
 		name := own.About().File
 		if name == "" || own.About().Dispensable && recipe.Hashes()[name] == "" { // see finishShort
 			continue
 		}
-		if files[name], err = os.ReadFile(p.folder.Share(name)); err != nil {
+		if files[name], err = os.ReadFile(s.folder.Share(name)); err != nil {
 			return nil, err
 		}
 	}
-	return newModel(p, a, *recipe, files)
+	return s.newModel(a, *recipe, files)
 }
 
-func newModel(p *prepared, a *adapter.Adapter, recipe results.Recipe, files map[string][]byte) (*model, error) {
-	m := &model{newGenerator(p, a), recipe, files}
+func (s modelSource) newModel(a *adapter.Adapter, recipe results.Recipe, files map[string][]byte) (*model, error) {
+	m := &model{s.newGenerator(a), recipe, files, s}
 	tasks.FollowTrial(m.Generator, &recipe)
 	if err := m.Attach(method.Formats(), &recipe, m.files); err != nil {
-		return nil, fmt.Errorf("%s: %w", p.folder.Share(), err)
+		return nil, fmt.Errorf("%s: %w", s.folder.Share(), err)
 	}
 	return m, nil
 }
 
 // newGenerator returns a generator of the base and an adapter alone.
-func newGenerator(p *prepared, a *adapter.Adapter) *sampler.Generator {
-	g := p.BaseGenerator(p.dev, p.Classes, sampler.Key(p.drawID(), nil), runtime.NumCPU())
+func (s modelSource) newGenerator(a *adapter.Adapter) *sampler.Generator {
+	g := s.BaseGenerator(s.dev, s.Classes, sampler.Key(s.drawID, nil), runtime.NumCPU())
 	g.Adapter = a
 	return g
 }
 
 // publicModel returns the base under its own public classes.
-func publicModel(p *prepared) *model {
-	return &model{Generator: p.WithPublicClasses(newGenerator(p, nil))}
+func (s modelSource) publicModel() *model {
+	return &model{Generator: s.WithPublicClasses(s.newGenerator(nil)), from: s}
 }
 
 // ablated returns a model with only some of its files and, if untrained, with the adapter before training.
-func ablated(p *prepared, m *model, untrained bool, files ...string) (_ *model, err error) {
+func (m *model) ablated(untrained bool, files ...string) (_ *model, err error) {
 	a, kept := m.Adapter, maps.Clone(m.files)
 	maps.DeleteFunc(kept, func(name string, _ []byte) bool { return !slices.Contains(files, name) })
 	if untrained {
-		if a, err = p.Generative.Start(); err != nil {
+		if a, err = m.from.Generative.Start(); err != nil {
 			return nil, err
 		}
 	}
-	return newModel(p, a, m.recipe, kept)
+	return m.from.newModel(a, m.recipe, kept)
 }
 
 // newRecipe returns how the run samples, before the phases have added to it; nil where it does not.
-func newRecipe(p *prepared) *results.Recipe {
-	if p.Generative == nil {
+func (s modelSource) newRecipe() *results.Recipe {
+	if s.Generative == nil {
 		return nil
 	}
-	times := p.Generative.Times()
+	times := s.Generative.Times()
 	return &results.Recipe{
 		Format:          results.RecipeFormat,
-		Name:            p.Spec.Name,
-		RunID:           ledger.RunID(p.drawID()).String(),
-		Public:          p.Spec.Data.Public,
-		Classes:         p.Classes,
+		Name:            s.Spec.Name,
+		RunID:           ledger.RunID(s.drawID).String(),
+		Public:          s.Spec.Data.Public,
+		Classes:         s.Classes,
 		TimeRange:       [2]int{times.From, times.To},
-		Sample:          p.Spec.Sample,
-		Autoencoder:     p.Base.Traits.Autoencoder,
-		Image:           p.Spec.Image,
-		Thumbnail:       p.Spec.Thumbnail,
-		Encoder:         p.EncoderHash(),
-		EncoderSettings: p.identity.EncoderSettings,
+		Sample:          s.Spec.Sample,
+		Autoencoder:     s.Base.Traits.Autoencoder,
+		Image:           s.Spec.Image,
+		Thumbnail:       s.Spec.Thumbnail,
+		Encoder:         s.EncoderHash(),
+		EncoderSettings: s.encoderSettings,
 	}
 }
 

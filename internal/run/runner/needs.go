@@ -39,11 +39,11 @@ func needOfImages(s *session, id *rundir.Identity) need {
 	if s.Spec.Data.Public { // the report compares with them
 		return needNow
 	}
-	fitted := s.folder.Done(rundir.StageFinetune)
+	fitted := s.folder.Done(rundir.StageFit)
 	if fitted && (!s.Scored() || s.folder.Done(stageScore)) {
 		return needNever
 	}
-	if run, known := s.exec.recorded(id); known {
+	if run, known := s.exec.intake.recorded(id); known {
 		if run.Ended() {
 			return needNever
 		}
@@ -57,7 +57,7 @@ func needOfImages(s *session, id *rundir.Identity) need {
 
 // adviseClosing adds to an error about the images how to get what the run has paid for without them.
 func adviseClosing(err error, s *session, id *rundir.Identity) error {
-	run, _ := s.exec.recorded(id)
+	run, _ := s.exec.intake.recorded(id)
 	if s.Spec.Data.Public || !slices.ContainsFunc(run.Phases, released) {
 		return err
 	}
@@ -78,22 +78,23 @@ const unscoredAdvice = "share/ is whole but for the score, whose images are not 
 
 // reportUnscored writes the statement and the report of a run whose score lacks its images. It marks no stage and
 // leaves the run open, so that the score can follow if the images come back.
-func reportUnscored(ctx context.Context, p *prepared, workers *workerPool, s *samples) (*results.Report, error) {
-	unscored := withoutPhases(p, func(own phase.Phase) bool { return own.About().HeldOut() })
+func reportUnscored(ctx context.Context, w workspace, workers *workerPool, in reportInputs) (*results.Report, error) {
+	unscored := w.withoutPhases(func(own phase.Phase) bool { return own.About().HeldOut() })
 	var rep *results.Report
-	err := p.exec.once(ctx, p.folder, rundir.StageReport, func(ctx context.Context, partial *parts.Store) (err error) {
-		rep, err = writeReport(ctx, unscored, &dispatcher{workers, partial, p.folder, p.obs}, s, evaluation{})
+	err := workers.scheduler.once(ctx, w.folder, rundir.StageReport, func(ctx context.Context, partial *parts.Store) (err error) {
+		rep, err = writeReport(ctx, unscored, &dispatcher{workers, partial, w.folder, w.obs}, in)
 		return err
 	})
-	if err != nil {
-		return nil, err
-	}
-	run, _ := p.exec.recorded(p.identity)
+	return rep, err
+}
+
+// adviseOnScore tells the user how to get the score that reportUnscored has left out, or how to give it up.
+func (p *prepared) adviseOnScore() {
+	run, _ := p.exec.intake.recorded(p.identity)
 	p.obs.Note(unscoredAdvice + closeCommand(run))
 	if !errors.Is(p.lacking, ErrImagesChanged) {
 		p.opts.tellOwner([]string{inputs.ForOwner(p.lacking)})
 	}
-	return rep, nil
 }
 
 // closeCommand returns, in quotes, the command that ends a run's private steps.

@@ -17,7 +17,7 @@ import (
 func TestAPartIsThatOfTheWhole(t *testing.T) {
 	r := tinyRun(t)
 	m := trained(t, r)
-	alone, err := ablated(r, m, false)
+	alone, err := m.ablated(false)
 	must(t, err)
 	for name, g := range map[string]*model{"all": m, "adapter": alone} {
 		whole, err := g.Sample(context.Background(), 9)

@@ -197,7 +197,8 @@ func TestNoImagesAreDrawnWithoutRoom(t *testing.T) {
 	r := tinyRun(t)
 	must(t, checkStart(r.session))
 	r.Spec.Sample.Images = 1 << 40
-	if _, err := sampleStage(t.Context(), r, nil, new(model)); !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "make room") {
+	_, workers := newWorkerPool(t.Context(), r)
+	if _, err := sampleStage(t.Context(), r.workspace, workers, new(model), sampleOptions{imageCopies: r.exec.imageCopies}); !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "make room") {
 		t.Errorf("got %v", err)
 	}
 	if _, err := prepareStage(t.Context(), r.session); !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "lower sample.images") {

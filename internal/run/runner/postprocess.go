@@ -12,14 +12,14 @@ import (
 
 // postProcess returns the file of a fit that has a phase.PostProcess. The workers compute it, as a stage of its own,
 // so that the other coordinators adopt the leader's file.
-func postProcess(ctx context.Context, p *prepared, workers *workerPool, fit *phase.Fit) ([]byte, error) {
+func (s *privateSteps) postProcess(ctx context.Context, fit *phase.Fit) ([]byte, error) {
 	name := fit.Mechanism.Phase
 	title := "post-process the " + name
-	if !p.identity.PostProcessOnWorkers {
-		p.obs.Stage(title)
+	if !s.postProcessOnWorkers {
+		s.obs.Stage(title)
 		return fit.Result(ctx)
 	}
-	err := p.once(ctx, name+"-file", workers, func(ctx context.Context, d *dispatcher) error {
+	err := s.workers.once(ctx, s.workspace, name+"-file", func(ctx context.Context, d *dispatcher) error {
 		d.obs.Stage(title)
 		parameters := tasks.EncodePostProcess(name, fit.State())
 		return d.withFleet(ctx, tasks.PhasePostProcess, parameters, func(workers fleet.Measured) error {
@@ -27,11 +27,11 @@ func postProcess(ctx context.Context, p *prepared, workers *workerPool, fit *pha
 			if err != nil {
 				return err
 			}
-			return p.folder.WriteFile(path.Join("share", fit.File), file)
+			return s.folder.WriteFile(path.Join("share", fit.File), file)
 		})
 	})
 	if err != nil {
 		return nil, err
 	}
-	return os.ReadFile(p.folder.Share(fit.File))
+	return os.ReadFile(s.folder.Share(fit.File))
 }

@@ -50,7 +50,7 @@ func TestACoordinatorKeepsTheDetailsOfARefusal(t *testing.T) {
 	folder, err := rundir.New(t.TempDir())
 	must(t, err)
 	defer folder.Close()
-	s := &session{folder: folder, exec: new(replicated)}
+	s := &session{workspace: workspace{folder: folder}, exec: newExecutor(new(config.RunSpec), RunOptions{Replica: withWorkers{}})}
 	said := tidyRefusal(s, &owner.Error{Public: "refused", Summary: "secret cause", Detail: "secret name"}).Error()
 	kept, err := os.ReadFile(folder.Private(owner.NotesFile))
 	if err != nil || !strings.Contains(string(kept), "secret name") || strings.Contains(said, "secret") || !strings.Contains(said, owner.NotesFile) {

@@ -56,13 +56,13 @@ func prepareStage(ctx context.Context, s *session) (*prepared, error) {
 	if err := followIdentity(s, p.identity); err != nil {
 		return nil, err
 	}
-	if err := s.folder.Reconfigure(s.exec.storedConfig().Resolved()); err != nil {
+	if err := s.folder.Reconfigure(s.exec.storedConfig.Resolved()); err != nil {
 		return nil, err
 	}
 	if p.dev, p.kinds, err = chooseDevices(s, p.identity); err != nil {
 		return nil, err
 	}
-	if need == needNow && !s.folder.Done(rundir.StageFinetune) {
+	if need == needNow && !s.folder.Done(rundir.StageFit) {
 		if err := checkBeforeSpending(ctx, p); err != nil {
 			return nil, err
 		}
@@ -75,14 +75,14 @@ func (p *prepared) identify(need need) (err error) {
 	if need == needNever {
 		p.obs.Note("the run's private steps are over, so it reads no image")
 		if p.identity == nil { // as on a coordinator that has joined since
-			p.identity, err = p.exec.newIdentity(p.session, nil)
+			p.identity, err = p.exec.intake.newIdentity(p.session, nil)
 		}
 		return err
 	}
 	if err = p.openImages(); err == nil {
 		return nil
 	}
-	unattended := p.exec.profile().unattended
+	unattended := p.exec.unattended
 	if need == needNow || p.identity == nil {
 		return adviseClosing(err, p.session, p.identity)
 	}
@@ -105,12 +105,12 @@ func (p *prepared) openImages() error {
 		return err
 	}
 	if p.identity == nil {
-		if p.identity, err = p.exec.newIdentity(p.session, data); err != nil {
+		if p.identity, err = p.exec.intake.newIdentity(p.session, data); err != nil {
 			return err
 		}
 	}
 	if p.data, p.test = asBegun(p.session, p.identity, data), test; p.data == nil {
-		return errOtherImages(p.identity, p.source, p.exec.profile().beginAnew)
+		return errOtherImages(p.identity, p.source, p.exec.beginAnew)
 	}
 	if n := len(p.data.Train.Added()) + len(p.data.Scored.Added()); n > 0 {
 		p.opts.tellOwner([]string{fmt.Sprintf("the folder has gained %s since the run began, which goes on without them",
@@ -120,6 +120,21 @@ func (p *prepared) openImages() error {
 }
 
 func (p *prepared) runID() ledger.RunID { return ledger.RunID(p.identity.RunID) }
+
+// publicImages are the real images of a run whose config declares them public, so that the report may
+// compare with them exactly. All fields are zero in a private run.
+type publicImages struct {
+	train, test dataset.Dataset
+	source      rundata.Source
+	features    *features.Network // nil without evaluate.features
+}
+
+func (p *prepared) public() publicImages {
+	if !p.Spec.Data.Public {
+		return publicImages{}
+	}
+	return publicImages{p.data.Train.Images, p.test, p.source, p.features}
+}
 
 // allImages returns every set that the run reads.
 func (p *prepared) allImages() []dataset.Dataset { return withTest(p.data, p.test) }
@@ -135,7 +150,7 @@ func withTest(data *rundata.Data, test dataset.Dataset) []dataset.Dataset {
 
 // checkStart refuses to spend the budget on a sampling that would end at once, or fill the disk.
 func checkStart(s *session) error {
-	if s.opts.Finish != nil && s.opts.Finish() && !s.folder.Done(rundir.StageFinetune) {
+	if s.opts.Finish != nil && s.opts.Finish() && !s.folder.Done(rundir.StageFit) {
 		if err := checkClosed(s); err != nil {
 			return err
 		}
@@ -143,7 +158,7 @@ func checkStart(s *session) error {
 	if s.Generative == nil || s.folder.Done(rundir.MarkAdmitted) {
 		return nil
 	}
-	if err := checkDisk(s.Plan, s.folder, s.exec.profile().imageCopies, 0); err != nil {
+	if err := checkDisk(s.Plan, s.folder, s.exec.imageCopies, 0); err != nil {
 		return fmt.Errorf("%w, or lower sample.images", err)
 	}
 	return nil
@@ -152,7 +167,7 @@ func checkStart(s *session) error {
 // checkClosed refuses --finish for a run that may still take private steps: only closing it ends them for good.
 func checkClosed(s *session) error {
 	id, _ := rundir.ReadIdentity(s.opts.Out)
-	run, known := s.exec.recorded(&id)
+	run, known := s.exec.intake.recorded(&id)
 	if run.Closed {
 		return nil
 	}
@@ -181,7 +196,7 @@ func checkBeforeSpending(ctx context.Context, p *prepared) error {
 		return nil
 	}
 	p.obs.Stage("probe: two noiseless steps on public random images")
-	return probe(ctx, p.Plan, p.dev, p.exec.profile().probeThreads)
+	return probe(ctx, p.Plan, p.dev, p.exec.probeThreads)
 }
 
 // chooseDevices returns the device of this process, and the device types of the steps to come. The
@@ -193,11 +208,11 @@ func chooseDevices(s *session, id *rundir.Identity) (device.Device, []string, er
 		s.log.Info("the run keeps its device type", "kind", dev.Kind())
 	}
 	for _, kind := range s.Spec.Workers.Kinds {
-		if _, err := choice.Lanes(kind); err != nil && !s.folder.Done(rundir.StageFinetune) {
+		if _, err := choice.Lanes(kind); err != nil && !s.folder.Done(rundir.StageFit) {
 			return nil, nil, fmt.Errorf("workers.kinds: %w", err)
 		}
 	}
-	kinds, err := s.exec.kinds(s, home, dev.Kind())
+	kinds, err := s.exec.intake.kinds(s, home, dev.Kind())
 	return dev, kinds, err
 }
 

@@ -58,7 +58,7 @@ func TestProbe(t *testing.T) {
 			if tc.fault != nil {
 				r.dev = faulty{r.dev, tc.fault}
 			}
-			err := probe(t.Context(), r.Plan, r.dev, newExecutor(r.Spec, r.opts).profile().probeThreads)
+			err := probe(t.Context(), r.Plan, r.dev, newExecutor(r.Spec, r.opts).probeThreads)
 			if tc.want == "" && err != nil {
 				t.Error(err)
 			}
@@ -74,7 +74,7 @@ func TestProbePassesEveryAdapter(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"lora, rank: 2, alpha: 1", "full", "none, targets: []", "loda, rank: 1, alpha: 1, nonlinearity: relu"} {
 		r := tinyRun(t, "loda, rank: 2, alpha: 2", kind, "batch: 16", everyone)
-		if err := probe(t.Context(), r.Plan, r.dev, newExecutor(r.Spec, r.opts).profile().probeThreads); err != nil {
+		if err := probe(t.Context(), r.Plan, r.dev, newExecutor(r.Spec, r.opts).probeThreads); err != nil {
 			t.Errorf("%s: %v", kind, err)
 		}
 	}
@@ -107,7 +107,7 @@ func TestProbeTakesAWorkersMemory(t *testing.T) {
 	for threads, fits := range map[int]bool{1: true, 2: false} {
 		r := tinyRun(t)
 		r.dev, r.Spec.Workers.Threads = crowded{r.dev}, threads
-		if err := probe(t.Context(), r.Plan, r.dev, newExecutor(r.Spec, r.opts).profile().probeThreads); (err == nil) != fits {
+		if err := probe(t.Context(), r.Plan, r.dev, newExecutor(r.Spec, r.opts).probeThreads); (err == nil) != fits {
 			t.Errorf("%d threads of a worker and room for one: %v", threads, err)
 		}
 	}

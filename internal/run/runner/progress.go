@@ -17,7 +17,9 @@ import (
 // watcher turns the coordinator's progress into metrics and what a person
 // sees: released values, settings and smoothed rates only.
 type watcher struct {
-	*prepared
+	workspace
+	id          ledger.RunID
+	spent       func(ledger.View) // RunOptions.Spent
 	metrics     *rundir.Metrics
 	events      *tfevents.File
 	eventsLate  bool // they lack a step, and are completed by the next opening
@@ -105,10 +107,10 @@ func (w *watcher) end() {
 // epsilon returns what the ledger was charged so far; nil in test mode.
 func (w *watcher) epsilon() (*float64, error) {
 	all := w.coordinator.Ledger()
-	if w.opts.Spent != nil {
-		w.opts.Spent(all)
+	if w.spent != nil {
+		w.spent(all)
 	}
-	view, ok := all.Run(w.runID())
+	view, ok := all.Run(w.id)
 	if !ok {
 		return nil, fmt.Errorf("the ledger does not know this run")
 	}
@@ -117,7 +119,7 @@ func (w *watcher) epsilon() (*float64, error) {
 
 // epsilonOf returns what a run was charged by this view of it.
 func (w *watcher) epsilonOf(view ledger.RunView) (*float64, error) {
-	if w.testMode() {
+	if w.testMode {
 		return nil, nil
 	}
 	if w.spending == nil {
@@ -134,7 +136,7 @@ func (w *watcher) epsilonOf(view ledger.RunView) (*float64, error) {
 // phase that none tells of yet, be it that a process was killed before it wrote them or that
 // other replicas took them.
 func (w *watcher) record(phase string, committed int) {
-	view, ok := w.coordinator.Ledger().Run(w.runID())
+	view, ok := w.coordinator.Ledger().Run(w.id)
 	if !ok {
 		w.err = errors.New("the ledger does not know this run")
 		return

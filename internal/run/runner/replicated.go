@@ -12,11 +12,9 @@ import (
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator"
-	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/format/owner"
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase/parts"
@@ -26,7 +24,6 @@ import (
 	"github.com/dploda/dploda/internal/run/runner/rundata"
 	"github.com/dploda/dploda/internal/run/runner/tasks"
 	"github.com/dploda/dploda/internal/run/runplan"
-	"github.com/dploda/dploda/internal/run/setup/admission"
 	"github.com/dploda/dploda/model/pretrained"
 )
 
@@ -35,7 +32,6 @@ import (
 type replicated struct {
 	replica crew.Replica
 	spec    *config.RunSpec
-	state   string
 }
 
 // once replicates the partial results too, for the next leader. It also publishes a stage that this
@@ -81,6 +77,7 @@ func (r *replicated) finishing() bool {
 
 func (r *replicated) profile() profile {
 	return profile{
+		storedConfig:  r.spec,
 		workerThreads: cmp.Or(r.spec.Workers.Threads, runtime.NumCPU()), // a worker has a machine to itself
 		probeThreads:  1,
 		imageCopies:   2, // the stage's archive is one
@@ -135,10 +132,6 @@ func (r *replicated) shareSampling(p *prepared) error {
 	sharer.ShareSampling(job)
 	return err
 }
-
-func (r *replicated) storedConfig() *config.RunSpec { return r.spec }
-
-func (r *replicated) stateDir() (string, error) { return r.state, nil }
 
 func (r *replicated) begun() bool {
 	_, known := r.recorded(nil)
@@ -198,25 +191,6 @@ func (r *replicated) proposeIdentity(s *session, data *rundata.Data) ([]byte, er
 	return json.Marshal(id)
 }
 
-// openLedger checks for no rollback: a follower's ledger may be behind for a moment.
-func (r *replicated) openLedger(
-	ctx context.Context, p *prepared, o coordinator.Options,
-) (*coordinator.Coordinator, error) {
-	o.Store = r.replica.Store()
-	c, err := coordinator.Open(ctx, o)
-	if err != nil {
-		return nil, admission.WithEarlierRuns(err, o.Store.View(), p.Plan)
-	}
-	return c, nil
-}
-
-// keepLedger does nothing: a cluster's ledger has all its runs, and stays open.
-func (r *replicated) keepLedger(*prepared, *coordinator.Coordinator) error { return nil }
-
-func (r *replicated) readLedger(ctx context.Context, p *prepared) (ledger.View, error) {
-	return admit(ctx, p)
-}
-
 func (r *replicated) kinds(_ *session, home []string, own string) ([]string, error) {
 	if len(home) == 0 {
 		return []string{own}, nil
@@ -228,61 +202,11 @@ func (r *replicated) kinds(_ *session, home []string, own string) ([]string, err
 	return kinds, nil
 }
 
-func (r *replicated) computedOn(p *prepared) []string {
-	return r.replica.Store().ComputedOn(p.identity.RunID)
-}
-
-// retake agrees on one file for each device type, whose name says it all.
-func (r *replicated) retake(ctx context.Context, _ *prepared, kinds []string) error {
-	for _, kind := range kinds {
-		note := func() ([]byte, error) { return []byte(kind), nil }
-		if _, err := r.replica.Store().Agree(ctx, r.jobPath("retaken", kind), note); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (r *replicated) retaken(p *prepared) []string {
-	kinds := p.identity.Retaken
-	for _, a := range r.replica.Store().Jobs().Agreed {
-		if path.Dir(a.Path) == r.jobPath("retaken") {
-			kinds = ledger.AddKinds(kinds, path.Base(a.Path))
-		}
-	}
-	return kinds
-}
-
-// deliverRefusal keeps the details in the job's private folder: a coordinator has no terminal, and its
-// errors enter the raft log.
-func (r *replicated) deliverRefusal(folder *rundir.Folder, err error, private *owner.Error) error {
-	file, failed := owner.Append(folder.Private(), private.Detail)
-	if failed != nil {
-		return errors.Join(err, failed)
-	}
-	return fmt.Errorf("%w; cause and remedy are in %s on that machine", err, file)
-}
-
-// deliverRemarks logs the remarks on images that are declared public. The ledger has admitted them,
-// and so knows none of them as private.
-func (r *replicated) deliverRemarks(p *prepared) {
-	if !p.Spec.Data.Public {
-		return
-	}
-	opened, ok := p.data.Train.Images.(*dataset.Opened)
-	if !ok {
-		return
-	}
-	for _, remark := range opened.Remarks(p.data.Train.Units) {
-		p.log.Warn("the public images", "remark", remark)
-	}
-}
-
 func (r *replicated) term() uint64 { return r.replica.Store().Node().Term() }
 
 // tally returns the most workers that this coordinator has led at once. It counts no resumption: a
 // coordinator also takes a job up again when nothing has failed.
-func (r *replicated) tally(p *prepared, ready int) (workers, resumed int, _ error) {
-	most, err := metrics.MostWorkers(p.folder.Path(rundir.MetricsFile))
+func (r *replicated) tally(w workspace, ready int) (workers, resumed int, _ error) {
+	most, err := metrics.MostWorkers(w.folder.Path(rundir.MetricsFile))
 	return max(most, ready, 1), 0, err
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/run/report"
@@ -15,37 +16,47 @@ import (
 	"github.com/dploda/dploda/pipeline/sampling"
 )
 
+// reportInputs are what the report tells of, besides the files in the run folder.
+type reportInputs struct {
+	id         ledger.RunID
+	checks     []string // the checks of the images that the run enforced
+	ledger     ledgerReader
+	dev        device.Device
+	samples    *samples // nil for a run that makes no images
+	evaluation evaluation
+	public     publicImages
+}
+
 // reportStage writes the statement, the report and the rest of share/. With its mark the run is complete.
-func reportStage(
-	ctx context.Context, p *prepared, workers *workerPool, s *samples, e evaluation,
-) (*results.Report, error) {
+func reportStage(ctx context.Context, w workspace, workers *workerPool, in reportInputs) (*results.Report, error) {
 	var written *results.Report
-	err := p.once(ctx, rundir.StageReport, workers, func(ctx context.Context, d *dispatcher) (err error) {
-		written, err = writeReport(ctx, p, d, s, e)
+	err := workers.once(ctx, w, rundir.StageReport, func(ctx context.Context, d *dispatcher) (err error) {
+		written, err = writeReport(ctx, w, d, in)
 		return err
 	})
 	if err == nil && written == nil { // another coordinator wrote it
-		return loadReport(p.folder)
+		return loadReport(w.folder)
 	}
 	return written, err
 }
 
-func writeReport(ctx context.Context, p *prepared, d *dispatcher, s *samples, e evaluation) (*results.Report, error) {
-	p.obs.Stage("account for the phases")
-	stopClock := p.timings.Measure(rundir.StageReport)
-	view, err := p.exec.readLedger(ctx, p)
+func writeReport(ctx context.Context, w workspace, d *dispatcher, in reportInputs) (*results.Report, error) {
+	s, e := in.samples, in.evaluation
+	w.obs.Stage("account for the phases")
+	stopClock := w.timings.Measure(rundir.StageReport)
+	view, err := in.ledger.read(ctx)
 	if err != nil {
 		return nil, err
 	}
-	out := &report.Run{Plan: planOf(p, s), Folder: p.folder, ID: p.runID(), Ledger: view, TestMode: p.testMode(), Checks: p.identity.Checks}
-	rep := out.New(p.dev.Kind())
-	outcome := phase.Outcome{Test: p.test, Folder: p.folder, Device: p.dev}
+	out := &report.Run{Plan: planOf(w, s), Folder: w.folder, ID: in.id, Ledger: view, TestMode: w.testMode, Checks: in.checks}
+	rep := out.New(in.dev.Kind())
+	outcome := phase.Outcome{Test: in.public.test, Folder: w.folder, Device: in.dev}
 	if s != nil {
 		outcome.Generator = s.model.Generator
 	}
 	var statement *privacy.Statement
 	if !out.TestMode {
-		if statement, err = out.WriteStatement(outcome.Generator, p.exec.retaken(p)); err != nil {
+		if statement, err = out.WriteStatement(outcome.Generator, in.ledger.retaken()); err != nil {
 			return nil, err
 		}
 		rep.EpsilonSpent = &statement.EpsilonSpent
@@ -57,35 +68,36 @@ func writeReport(ctx context.Context, p *prepared, d *dispatcher, s *samples, e 
 		rep.Classifiers = append(rep.Classifiers, e.classifier)
 	}
 	if s != nil {
-		if err := judgeSamples(ctx, p, d, s, out, rep); err != nil {
+		if err := judgeSamples(ctx, w, d, in, out, rep); err != nil {
 			return nil, err
 		}
 	}
 	stopClock()
 
-	p.obs.Stage("write the report")
-	out.AddTimes(rep, p.timings)
-	if err := addHistory(p, d.workers, view, rep); err != nil {
+	w.obs.Stage("write the report")
+	out.AddTimes(rep, w.timings)
+	run, _ := view.Run(in.id)
+	if err := addHistory(w, d.workers, run, rep); err != nil {
 		return nil, err
 	}
 	if err := out.Write(rep, statement); err != nil {
 		return nil, err
 	}
 	if s != nil {
-		if err := cmp.Or(writeCard(p, s.model, rep), metrics.AddSamples(p.folder)); err != nil {
+		if err := cmp.Or(writeCard(w, s.model, rep), metrics.AddSamples(w.folder)); err != nil {
 			return nil, err
 		}
 	}
-	replaced, err := p.folder.Undate()
+	replaced, err := w.folder.Undate()
 	if err == nil && !replaced {
-		p.obs.Note("share/ keeps birth times that tell the run's duration: hand out a copy (cp -r)")
+		w.obs.Note("share/ keeps birth times that tell the run's duration: hand out a copy (cp -r)")
 	}
 	return rep, err
 }
 
 // writeCard makes share/ a pipeline of diffusers, and writes the card of that and of the synthetic images.
-func writeCard(p *prepared, m *model, rep *results.Report) error {
-	pipeline, err := sampling.AddPipeline(p.folder.Share(), m.Generator, &m.recipe)
+func writeCard(w workspace, m *model, rep *results.Report) error {
+	pipeline, err := sampling.AddPipeline(w.folder.Share(), m.Generator, &m.recipe)
 	if err != nil {
 		return err
 	}
@@ -93,28 +105,27 @@ func writeCard(p *prepared, m *model, rep *results.Report) error {
 		Run:          rep.Name,
 		Pipeline:     pipeline,
 		TestMode:     rep.TestMode,
-		Classes:      p.Classes,
+		Classes:      w.Classes,
 		Label:        m.Class,
 		Origins:      rep.Origins(),
 		Public:       rep.PublicImages,
 		Notes:        append(m.Notes(), rep.Labels.Warnings()...),
 		Metadata:     m.Metadata(),
-		Regions:      p.Regions,
+		Regions:      w.Regions,
 		Proportional: m.Metadata() != nil,
 	}
-	return card.Write(p.folder.Share())
+	return card.Write(w.folder.Share())
 }
 
 // addHistory says how long the run took, on how many workers, and what it survived.
-func addHistory(p *prepared, workers *workerPool, view ledger.View, rep *results.Report) (err error) {
-	run, _ := view.Run(p.runID())
+func addHistory(w workspace, workers *workerPool, run ledger.RunView, rep *results.Report) (err error) {
 	h := &results.History{ChargesLost: run.BeyondSteps(), Restores: len(run.Restores), WorkersLost: workers.lost()}
-	if t := p.timings; !t.Began.IsZero() {
+	if t := w.timings; !t.Began.IsZero() {
 		h.Took = time.Since(t.Began).Round(time.Second)
-		h.Elections = int(max(p.exec.term(), t.Term) - t.Term)
+		h.Elections = int(max(workers.scheduler.term(), t.Term) - t.Term)
 	}
 	rep.History = h
-	rep.Workers, h.Resumed, err = p.exec.tally(p, workers.ready())
+	rep.Workers, h.Resumed, err = workers.scheduler.tally(w, workers.ready())
 	return err
 }
 

@@ -86,7 +86,7 @@ func TestTimesWithoutWorkersAreNotMeasured(t *testing.T) {
 		if tc.fleet != nil {
 			workers.hired = &crew.Crew{Provide: coordinator.Only(tc.fleet)}
 		}
-		samplingClock(r, workers)()
+		samplingClock(r.workspace, workers)()
 		if _, got := r.timings.Seconds[rundir.StageSample]; got != tc.want {
 			t.Errorf("%+v: measured %v", tc, got)
 		}
@@ -97,7 +97,7 @@ func TestTimesWithoutWorkersAreNotMeasured(t *testing.T) {
 func TestTimesOfWaitingForWorkersAreNotMeasured(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := tinyRun(t)
-		w := &watcher{prepared: r}
+		w := &watcher{workspace: r.workspace}
 		w.begin(coordinator.Progress{Phase: phaseFinetune})
 		for _, p := range []struct {
 			coordinator.Progress

@@ -3,14 +3,15 @@
 // A run is five stages, each a function of the results of those before it:
 //
 //	prepareStage   config and images     → prepared    every check that costs no ε
-//	fitStage       prepared              → model       the private phases
+//	fitStage       privateSteps          → model       the private phases
 //	sampleStage    model                 → samples     the synthetic images
 //	evaluateStage  samples               → evaluation  a classifier, scored on held-out units
 //	reportStage    samples, evaluation   → report      the statement and the rest of share/
 //
 // A stage stores its result in the run folder and then marks itself as done, so that the same
-// call resumes a run. The stages reach workers and ledger through an executor, which is either
-// this machine or one coordinator of a cluster. No stage asks which.
+// call resumes a run. runStages hands each stage what it uses: the last three get no private image,
+// and the only way in which they can spend ε is privateSteps.score. No stage asks whether it runs
+// alone or on a cluster; type executor holds that difference.
 package runner
 
 import (
@@ -34,7 +35,6 @@ import (
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
-	"github.com/dploda/dploda/internal/phase/parts"
 	"github.com/dploda/dploda/internal/run/crew"
 	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/internal/system/buildinfo"
@@ -77,20 +77,28 @@ type RunOptions struct {
 	// Noiseless removes the noise, as the control of an audit. It needs a TestSeed.
 	Noiseless bool
 
-	intercept func(plan.Mechanism, coordinator.Learner) coordinator.Learner // tests replace releases by it
-
+	intercept     interceptor
 	encodingEvery time.Duration // tests shorten it
 }
 
-// session is a run that this process has taken up: what all stages start from.
-type session struct {
+// An interceptor wraps a mechanism's learner, so that a test can see or replace what is released.
+type interceptor func(plan.Mechanism, coordinator.Learner) coordinator.Learner
+
+// workspace is what all stages share: the plan, the run folder, and where progress and times go.
+type workspace struct {
 	*runplan.Plan
-	opts    RunOptions
-	exec    executor
-	folder  *rundir.Folder
-	obs     *stageLog
-	log     *slog.Logger
-	timings *rundir.Timings
+	folder   *rundir.Folder
+	obs      *stageLog
+	timings  *rundir.Timings
+	testMode bool // the noise is predictable
+}
+
+// session is a run that this process has taken up, before prepareStage has opened its images.
+type session struct {
+	workspace
+	opts RunOptions
+	exec executor
+	log  *slog.Logger
 }
 
 // Run carries a config out, or resumes it, and returns the report.
@@ -111,7 +119,7 @@ func Run(ctx context.Context, spec *config.RunSpec, opts RunOptions, obs watch.O
 		removeNoise(resolved.Mechanisms)
 	}
 	exec := newExecutor(spec, opts)
-	folder, err := rundir.Open(opts.Out, runHash(spec, opts.TestSeed), exec.storedConfig().Resolved())
+	folder, err := rundir.Open(opts.Out, runHash(spec, opts.TestSeed), exec.storedConfig.Resolved())
 	if err != nil {
 		return nil, remedyForOtherConfig(err, opts.Out, spec)
 	}
@@ -157,7 +165,7 @@ func newSession(
 		log:      log,
 		every:    cmp.Or(opts.encodingEvery, encodingEvery),
 	}
-	return &session{resolved, opts, exec, folder, shown, log, timings}, err
+	return &session{workspace{resolved, folder, shown, timings, opts.TestSeed != nil}, opts, exec, log}, err
 }
 
 // runStages carries out the stages that the run folder does not mark as done.
@@ -167,57 +175,56 @@ func runStages(outer context.Context, s *session) (_ *results.Report, err error)
 	if err != nil {
 		return nil, err
 	}
-	s.timings.Start(began, s.exec.term())
+	s.timings.Start(began, s.exec.scheduler.term())
 
 	ctx, workers := newWorkerPool(outer, p)
 	defer func() { err = inputs.NameOverlap(workers.close(err, outer.Err() != nil), p.allImages()...) }()
-	steps := &privateSteps{prepared: p, workers: workers}
+	account := s.exec.ledgerOf(p)
+	steps := newPrivateSteps(p, account, workers)
 	defer steps.close()
 
-	model, err := fitStage(ctx, p, steps)
+	model, err := fitStage(ctx, steps)
 	if err != nil {
 		return nil, err
 	}
-	p = narrowTo(p, model)
-	samples, err := sampleStage(ctx, p, workers, model)
+	w, public := narrowTo(s.workspace, model), p.public()
+	samples, err := sampleStage(ctx, w, workers, model, sampleOptions{s.opts.Drawn, s.exec.imageCopies})
 	if err != nil {
 		return nil, err
 	}
-	evaluation, err := evaluateStage(ctx, p, workers, steps, samples)
-	if errors.Is(err, ErrImagesNeeded) && !p.exec.profile().unattended {
+	in := reportInputs{id: p.runID(), checks: p.identity.Checks, ledger: account, dev: p.dev, samples: samples, public: public}
+	in.evaluation, err = evaluateStage(ctx, w, workers, samples, public, steps.score)
+	if errors.Is(err, ErrImagesNeeded) && !s.exec.unattended {
 		steps.close()
-		return reportUnscored(ctx, p, workers, samples)
+		rep, err := reportUnscored(ctx, w, workers, in)
+		if err == nil {
+			p.adviseOnScore()
+		}
+		return rep, err
 	}
 	if err != nil {
 		return nil, err
 	}
-	return reportStage(ctx, p, workers, samples, evaluation)
+	return reportStage(ctx, w, workers, in)
 }
 
-// once carries out a stage that is not done yet, on one machine, and marks it.
-func (s *session) once(
-	ctx context.Context, stage string, workers *workerPool, do func(context.Context, *dispatcher) error,
-) error {
-	s.obs.end() // a follower begins no stage while it waits
-	return s.exec.once(ctx, s.folder, stage, func(ctx context.Context, partial *parts.Store) error {
-		if err := do(ctx, &dispatcher{workers, partial, s.folder, s.obs}); err != nil {
-			return err
-		}
-		return s.folder.MarkDone(stage)
-	})
-}
-
-// testMode reports whether the noise is predictable.
-func (s *session) testMode() bool { return s.opts.TestSeed != nil }
-
-// tidyRefusal cleans up after an error that is about the private images.
+// tidyRefusal cleans up after an error that is about the private images. On one machine the details stay in
+// the error, which goes to the owner's terminal. A coordinator has no terminal, and its errors enter the
+// raft log, so it keeps the details in the run's private folder.
 func tidyRefusal(s *session, err error) error {
 	var private *owner.Error
 	if !errors.As(err, &private) {
 		return err
 	}
 	_ = os.Remove(s.folder.Share()) // fails, as it should, unless the folder is empty
-	return s.exec.deliverRefusal(s.folder, err, private)
+	if !s.exec.unattended {
+		return err
+	}
+	file, failed := owner.Append(s.folder.Private(), private.Detail)
+	if failed != nil {
+		return errors.Join(err, failed)
+	}
+	return fmt.Errorf("%w; cause and remedy are in %s on that machine", err, file)
 }
 
 // runHash hashes what a run folder belongs to: the config and the test seed.

@@ -28,28 +28,34 @@ import (
 type samples struct {
 	model *model
 	count int
+	show  func(some dataset.Dataset) // RunOptions.Drawn
 	// inMemory holds the images if this process has drawn or read them; see read.
 	inMemory dataset.Dataset
 }
 
+type sampleOptions struct {
+	show        func(some dataset.Dataset) // RunOptions.Drawn
+	imageCopies uint64                     // as in profile
+}
+
 // sampleStage draws the synthetic images into share/. It returns nil for a nil model.
-func sampleStage(ctx context.Context, p *prepared, workers *workerPool, m *model) (_ *samples, err error) {
+func sampleStage(ctx context.Context, w workspace, workers *workerPool, m *model, o sampleOptions) (_ *samples, err error) {
 	if m == nil {
 		return nil, nil
 	}
-	s := &samples{model: m}
-	finishing := p.exec.finishing
-	err = p.once(ctx, rundir.StageSample, workers, func(ctx context.Context, d *dispatcher) error {
-		if err := checkDisk(p.Plan, p.folder, p.exec.profile().imageCopies, d.partial.Bytes()); err != nil && !finishing() {
+	s := &samples{model: m, show: o.show}
+	finishing := workers.scheduler.finishing
+	err = workers.once(ctx, w, rundir.StageSample, func(ctx context.Context, d *dispatcher) error {
+		if err := checkDisk(w.Plan, w.folder, o.imageCopies, d.partial.Bytes()); err != nil && !finishing() {
 			return err
 		}
-		tuned, err := tune(ctx, p, d, m)
+		tuned, err := tune(ctx, d, m)
 		if err != nil {
 			return err
 		}
-		stopClock := samplingClock(p, workers)
-		order := imageOrder{model: tuned, images: p.Spec.Sample.Images, finishing: finishing}
-		drawn, resumed, err := writeSamples(ctx, p, d, order)
+		stopClock := samplingClock(w, workers)
+		order := imageOrder{model: tuned, images: w.Spec.Sample.Images, finishing: finishing}
+		drawn, resumed, err := s.drawAndSave(ctx, d, order)
 		if err != nil {
 			return err
 		}
@@ -57,41 +63,39 @@ func sampleStage(ctx context.Context, p *prepared, workers *workerPool, m *model
 			stopClock()
 		}
 		s.inMemory = drawn
-		return storeEarlyEnd(p, drawn.Len(), finishing())
+		return storeEarlyEnd(w, drawn.Len(), finishing())
 	})
 	if err != nil {
 		return nil, err
 	}
 	if m.recipe.Sample.Tune { // the stage has rewritten the recipe, here or on the leader
-		if s.model, err = loadModel(p); err != nil {
+		if s.model, err = m.from.load(); err != nil {
 			return nil, err
 		}
 	}
-	s.count, err = loadEarlyEnd(p)
+	s.count, err = loadEarlyEnd(w)
 	return s, err
 }
 
-func samplingClock(p *prepared, workers *workerPool) (stop func()) {
-	if p.Spec.Data.Public {
-		return p.timings.Measure(rundir.StageSample)
+func samplingClock(w workspace, workers *workerPool) (stop func()) {
+	if w.Spec.Data.Public {
+		return w.timings.Measure(rundir.StageSample)
 	}
-	return workers.measure(p.timings, rundir.StageSample)
+	return workers.measure(w.timings, rundir.StageSample)
 }
 
-// writeSamples draws the run's own images, shows them as they come, and writes them into share/.
-func writeSamples(
-	ctx context.Context, p *prepared, d *dispatcher, o imageOrder,
-) (_ dataset.Dataset, resumed bool, _ error) {
-	m, preview := o.model, p.folder.Path(parts.PreviewFile)
+// drawAndSave draws the run's own images, shows them as they come, and writes them into share/.
+func (s *samples) drawAndSave(ctx context.Context, d *dispatcher, o imageOrder) (_ dataset.Dataset, resumed bool, _ error) {
+	m, preview := o.model, d.folder.Path(parts.PreviewFile)
 	o.title = "synthetic images"
-	o.onPart = parts.Preview(m.Generator, preview, p.opts.Drawn, p.obs)
+	o.onPart = parts.Preview(m.Generator, preview, s.show, d.obs)
 	drawn, resumed, err := d.draw(ctx, o)
 	if err != nil {
 		return nil, false, err
 	}
-	p.obs.Stage("write the images")
+	d.obs.Stage("write the images")
 	set := images.Annotated{Set: drawn, Metadata: m.Metadata(), Regions: m.Regions()}
-	if err := writeImages(p.folder, set, pngEncoders(ctx, d.workers)); err != nil {
+	if err := writeImages(d.folder, set, pngEncoders(ctx, d.workers)); err != nil {
 		return nil, false, err
 	}
 	return drawn, resumed, os.RemoveAll(preview)
@@ -124,12 +128,12 @@ func pngEncoders(ctx context.Context, pool *workerPool) images.Remote {
 
 // read returns the images. A process that did not draw them reads them from share/, and draws them
 // again if they are damaged.
-func (s *samples) read(ctx context.Context, p *prepared, d *dispatcher) (dataset.Dataset, error) {
+func (s *samples) read(ctx context.Context, d *dispatcher) (dataset.Dataset, error) {
 	if s.inMemory != nil {
 		return s.inMemory, nil
 	}
-	p.obs.Stage("read the synthetic images")
-	shape, path := s.model.Base.Codec().Image, p.folder.Share(results.ArchiveFile)
+	d.obs.Stage("read the synthetic images")
+	shape, path := s.model.Base.Codec().Image, d.folder.Share(results.ArchiveFile)
 	layout := images.Layout{Images: s.count, C: shape.C, H: shape.H, W: shape.W, Classes: s.model.Classes}
 	read, err := s.model.collect(s.count, func(add func([]uint8) error) error {
 		_, err := images.ReadNPZ(path, layout, add)
@@ -137,12 +141,12 @@ func (s *samples) read(ctx context.Context, p *prepared, d *dispatcher) (dataset
 	})
 	switch {
 	case err != nil:
-		p.obs.Note(fmt.Sprintf("%s cannot be read (%v): its images are drawn again", path, err))
-		if read, _, err = writeSamples(ctx, p, d, imageOrder{model: s.model, images: s.count}); err != nil {
+		d.obs.Note(fmt.Sprintf("%s cannot be read (%v): its images are drawn again", path, err))
+		if read, _, err = s.drawAndSave(ctx, d, imageOrder{model: s.model, images: s.count}); err != nil {
 			return nil, err
 		}
-	case p.opts.Drawn != nil:
-		p.opts.Drawn(read)
+	case s.show != nil:
+		s.show(read)
 	}
 	s.inMemory = read
 	return read, nil
@@ -172,31 +176,31 @@ type earlyEnd struct {
 }
 
 // storeEarlyEnd replaces what an attempt that did not finish the stage may have left.
-func storeEarlyEnd(p *prepared, drawn int, asked bool) error {
-	if drawn == p.Spec.Sample.Images && !asked {
-		return os.RemoveAll(p.folder.Path(earlyEndFile))
+func storeEarlyEnd(w workspace, drawn int, asked bool) error {
+	if drawn == w.Spec.Sample.Images && !asked {
+		return os.RemoveAll(w.folder.Path(earlyEndFile))
 	}
-	return p.folder.WriteJSON(earlyEndFile, earlyEnd{1, drawn})
+	return w.folder.WriteJSON(earlyEndFile, earlyEnd{1, drawn})
 }
 
 // loadEarlyEnd returns how many images the sampling stage drew.
-func loadEarlyEnd(p *prepared) (int, error) {
+func loadEarlyEnd(w workspace) (int, error) {
 	var end earlyEnd
-	switch err := p.folder.ReadJSON(earlyEndFile, &end); {
+	switch err := w.folder.ReadJSON(earlyEndFile, &end); {
 	case errors.Is(err, fs.ErrNotExist):
-		return p.Spec.Sample.Images, nil
+		return w.Spec.Sample.Images, nil
 	case err != nil:
 		return 0, err
-	case end.Images < 1 || end.Images > p.Spec.Sample.Images:
+	case end.Images < 1 || end.Images > w.Spec.Sample.Images:
 		return 0, fmt.Errorf("%s is damaged: it must have the number of images in %s",
-			p.folder.Path(earlyEndFile), results.ArchiveFile)
+			w.folder.Path(earlyEndFile), results.ArchiveFile)
 	}
 	return end.Images, nil
 }
 
 // planOf returns the run's plan with as many images as were drawn. s may be nil.
-func planOf(p *prepared, s *samples) *runplan.Plan {
-	drawn := *p.Plan
+func planOf(w workspace, s *samples) *runplan.Plan {
+	drawn := *w.Plan
 	if s != nil {
 		drawn.EndedAt = s.count
 	}

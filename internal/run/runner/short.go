@@ -58,23 +58,21 @@ func phaseOf(r *runplan.Plan, mechanism string) phase.Info {
 
 // narrowTo returns the run as the stages after the fit are to see it: without the phases that its model
 // leaves out. Such a run can spend no more, so it has no score either. m may be nil.
-func narrowTo(p *prepared, m *model) *prepared {
+func narrowTo(w workspace, m *model) workspace {
 	omitted := func(own phase.Phase) bool { return own.About().File != "" && m.files[own.About().File] == nil }
-	if m == nil || !slices.ContainsFunc(p.Phases, omitted) {
-		return p
+	if m == nil || !slices.ContainsFunc(w.Phases, omitted) {
+		return w
 	}
-	narrowed := withoutPhases(p, func(own phase.Phase) bool { return omitted(own) || own.About().HeldOut() })
+	w = w.withoutPhases(func(own phase.Phase) bool { return omitted(own) || own.About().HeldOut() })
 	if m.Regions() == nil {
-		narrowed.Regions = regions.Schema{}
+		w.Regions = regions.Schema{}
 	}
-	return narrowed
+	return w
 }
 
-// withoutPhases returns a copy of the run whose plan lacks some phases.
-func withoutPhases(p *prepared, omit func(phase.Phase) bool) *prepared {
-	narrowed, s, resolved := *p, *p.session, *p.Plan
-	resolved.Phases = slices.DeleteFunc(slices.Clone(p.Phases), omit)
-	s.Plan = &resolved
-	narrowed.session = &s
-	return &narrowed
+// withoutPhases returns the workspace with a copy of the plan that lacks some phases.
+func (w workspace) withoutPhases(omit func(phase.Phase) bool) workspace {
+	w.Plan = new(*w.Plan)
+	w.Phases = slices.DeleteFunc(slices.Clone(w.Phases), omit)
+	return w
 }

@@ -193,6 +193,9 @@ func preparedRun(t testing.TB, spec *config.RunSpec, images dataset.Dataset) *pr
 	}
 }
 
+// stepsOf returns the private steps of a run without workers.
+func stepsOf(r *prepared) *privateSteps { return newPrivateSteps(r, r.exec.ledgerOf(r), nil) }
+
 // jobOf is what the workers of a run are told, on one machine or on a cluster.
 func jobOf(r *prepared) ([]byte, error) {
 	if r.opts.Replica == nil {

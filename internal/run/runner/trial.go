@@ -6,6 +6,7 @@ import (
 
 	"gonum.org/v1/gonum/stat"
 
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -13,26 +14,26 @@ import (
 // tune carries sample.tune out, and replaces it in the adapter's recipe by what it chose. It is part of the
 // sampling stage, so a successor finds the batches among the partial results, and followers get the adapter
 // with the images.
-func tune(ctx context.Context, p *prepared, d *dispatcher, m *model) (*model, error) {
+func tune(ctx context.Context, d *dispatcher, m *model) (*model, error) {
 	judge, ok := sampler.First[sampler.Judge](m.Generator)
 	if !ok || !m.recipe.Sample.Tune {
 		return m, nil
 	}
 	start := sampler.TrialSetting{Guidance: m.recipe.Sample.Guidance, Noise: m.recipe.Mixture.Noise}
 	chosen, err := sampler.ChooseByTrial(start, judge.SeesLayouts(), func(s sampler.TrialSetting) ([]float64, error) {
-		candidate, err := newModel(p, m.Adapter, withSetting(m.recipe, s), m.files)
+		candidate, err := m.from.newModel(m.Adapter, withSetting(m.recipe, s), m.files)
 		if err != nil {
 			return nil, err
 		}
 		candidate.BeginTrial()
 		name := fmt.Sprintf("a trial at guidance %.3g and noise %.3g", s.Guidance, s.Noise)
-		images, _, err := d.draw(ctx, imageOrder{model: candidate, images: sampler.TrialImages(p.Spec.Sample), title: name})
+		images, _, err := d.draw(ctx, imageOrder{model: candidate, images: sampler.TrialImages(m.from.Spec.Sample), title: name})
 		if err != nil {
 			return nil, err
 		}
 		terms, err := judge.Discrepancies(ctx, m.Generator, images)
 		if err == nil {
-			p.obs.Note(fmt.Sprintf("%s has a discrepancy of %.3g", name, stat.Mean(terms, nil)))
+			d.obs.Note(fmt.Sprintf("%s has a discrepancy of %.3g", name, stat.Mean(terms, nil)))
 		}
 		return terms, err
 	})
@@ -43,10 +44,10 @@ func tune(ctx context.Context, p *prepared, d *dispatcher, m *model) (*model, er
 	if m.Adapter.Sampling, err = recipe.Encode(); err != nil {
 		return nil, err
 	}
-	if err := m.Adapter.Save(p.folder.Share(sampler.AdapterFile)); err != nil {
+	if err := m.Adapter.Save(d.folder.Share(sampler.AdapterFile)); err != nil {
 		return nil, err
 	}
-	return loadModel(p)
+	return m.from.load()
 }
 
 func withSetting(recipe results.Recipe, s sampler.TrialSetting) results.Recipe {
@@ -56,10 +57,10 @@ func withSetting(recipe results.Recipe, s sampler.TrialSetting) results.Recipe {
 }
 
 // reportTrial adds the choice to the section of the guide, whose statistics made it.
-func reportTrial(p *prepared, m *model, report *results.Report) {
-	if guide := report.Phases["guide"]; guide != nil && p.Spec.Sample.Tune {
+func reportTrial(spec *config.RunSpec, m *model, report *results.Report) {
+	if guide := report.Phases["guide"]; guide != nil && spec.Sample.Tune {
 		guide.Summary += fmt.Sprintf(" Trials of %d images against these statistics, which cost no ε, chose a "+
 			"guidance of %.3g and a noise of %.3g, where the config allows %g and %g.",
-			sampler.TrialImages(p.Spec.Sample), m.recipe.Sample.Guidance, m.recipe.Mixture.Noise, p.Spec.Sample.Guidance, p.Spec.Mixture.Noise)
+			sampler.TrialImages(spec.Sample), m.recipe.Sample.Guidance, m.recipe.Mixture.Noise, spec.Sample.Guidance, spec.Mixture.Noise)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/dpsgd"
 	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/internal/run/runner/rundata"
@@ -64,7 +65,7 @@ func TestWorkersHoldTheCoordinatorsUnits(t *testing.T) {
 			t.Errorf("the tasks of a worker that is %s have %d and %d units", name, n, m)
 		}
 	}
-	phases, _, err := newPhases(r, nil)
+	phases, _, err := stepsOf(r).newPhases(rundir.StageFit, phase.Coordinator{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,12 +18,13 @@ import (
 // workerPool holds the workers of all stages. It hires them when the first stage needs them: a run that
 // has only its report left may need none.
 type workerPool struct {
-	hire    func(context.Context) (*crew.Crew, error)
-	home    []string // the device types that the work belongs on
-	threads int      // of a worker
-	cards   int      // its GPUs, if that is known
-	lanes   int      // of a device type that this program does not know
-	cancel  func()   // ends the context of newWorkerPool
+	scheduler scheduler
+	hire      func(context.Context) (*crew.Crew, error)
+	home      []string // the device types that the work belongs on
+	threads   int      // of a worker
+	cards     int      // its GPUs, if that is known
+	lanes     int      // of a device type that this program does not know
+	cancel    func()   // ends the context of newWorkerPool
 
 	hired    *crew.Crew // see start
 	replaced bool       // other workers have taken over pieces
@@ -33,14 +34,26 @@ type workerPool struct {
 func newWorkerPool(parent context.Context, p *prepared) (context.Context, *workerPool) {
 	ctx, broken := context.WithCancelCause(parent)
 	w := &workerPool{
-		hire:    func(ctx context.Context) (*crew.Crew, error) { return p.exec.hire(ctx, p, broken) },
-		home:    homeKinds(p.Spec, p.identity),
-		threads: p.exec.profile().workerThreads,
-		cards:   p.exec.profile().workerCards,
-		lanes:   p.dev.Lanes(),
-		cancel:  func() { broken(nil) },
+		scheduler: p.exec.scheduler,
+		hire:      func(ctx context.Context) (*crew.Crew, error) { return p.exec.scheduler.hire(ctx, p, broken) },
+		home:      homeKinds(p.Spec, p.identity),
+		threads:   p.exec.workerThreads,
+		cards:     p.exec.workerCards,
+		lanes:     p.dev.Lanes(),
+		cancel:    func() { broken(nil) },
 	}
 	return ctx, w
+}
+
+// once carries out a stage that is not done yet, on one machine, and marks it as done.
+func (w *workerPool) once(ctx context.Context, in workspace, stage string, do func(context.Context, *dispatcher) error) error {
+	in.obs.end() // a follower begins no stage while it waits
+	return w.scheduler.once(ctx, in.folder, stage, func(ctx context.Context, partial *parts.Store) error {
+		if err := do(ctx, &dispatcher{w, partial, in.folder, in.obs}); err != nil {
+			return err
+		}
+		return in.folder.MarkDone(stage)
+	})
 }
 
 // close lets the workers go. It returns err or, if their failure has caused that, what they failed of.
@@ -118,7 +131,7 @@ func newJob(p *prepared, spec *config.RunSpec) (crew.Job, error) {
 		Domain:        spec.Privacy.Domain,
 		Mechanisms:    p.Mechanisms,
 		Contributions: tasks.ContributionVersion(p.Mechanisms, p.identity.UnitCoins),
-		Trained:       p.Base.Autoencoder != nil && p.folder.Done(rundir.StageFinetune),
+		Trained:       p.Base.Autoencoder != nil && p.folder.Done(rundir.StageFit),
 		NoImages:      p.data == nil,
 	}
 	if job.NoImages {

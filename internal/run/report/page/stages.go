@@ -20,12 +20,12 @@ func planStages(spec *config.RunSpec) (plan []plannedStage) {
 			plan = append(plan, plannedStage{name, phase, mark})
 		}
 	}
-	add(len(spec.Data.Attributes) > 0, "labels", "labels", rundir.StageFinetune)
-	add(spec.Mixture != nil, "mixture", "mixture", rundir.StageFinetune)
-	add(spec.Guide != nil, "guide", "guide", rundir.StageFinetune)
-	add(spec.Regions != nil, "regions", "regions", rundir.StageFinetune)
-	add(spec.Direct == nil, "fine-tune", "finetune", rundir.StageFinetune)
-	add(spec.Direct != nil, "train", "direct", rundir.StageFinetune)
+	add(len(spec.Data.Attributes) > 0, "labels", "labels", rundir.StageFit)
+	add(spec.Mixture != nil, "mixture", "mixture", rundir.StageFit)
+	add(spec.Guide != nil, "guide", "guide", rundir.StageFit)
+	add(spec.Regions != nil, "regions", "regions", rundir.StageFit)
+	add(spec.Direct == nil, "fine-tune", "finetune", rundir.StageFit)
+	add(spec.Direct != nil, "train", "direct", rundir.StageFit)
 	add(spec.Direct == nil, "sample", "", rundir.StageSample)
 	add(spec.Score != nil, "score", "score", "score")
 	add(true, "evaluate and report", "", rundir.StageReport)
