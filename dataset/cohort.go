@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/data/table"
+	"github.com/dploda/dploda/internal/format/plaintext"
 	"github.com/dploda/dploda/internal/format/terminal"
 )
 
@@ -46,7 +47,8 @@ func readCohort(file string, split Split) (map[string]bool, error) {
 		return nil, fmt.Errorf("data.cohort cannot be read (%w): copy it beside the config or into the data folder, "+
 			"on every machine of a cluster, or %s", err, renewCohort)
 	}
-	rows, err := csv.NewReader(bytes.NewReader(bytes.TrimPrefix(content, []byte("\ufeff")))).ReadAll()
+	text, _ := plaintext.Decode(content) // a file's name need not be UTF-8, and then it stands here as it is
+	rows, err := csv.NewReader(bytes.NewReader(text)).ReadAll()
 	if err != nil || len(rows) == 0 || !slices.Equal(rows[0], cohortHeader) {
 		return nil, fmt.Errorf("%s (data.cohort) is no table with the columns split and image: %s", file, renewCohort)
 	}

@@ -11,8 +11,8 @@ import (
 // the fields, each where it is given; a picture is never padded, cropped or
 // scaled otherwise. Sizes are height and width.
 type Transform struct {
-	// Upright also turns those files as their EXIF data say that the first release took as they lie:
-	// PNG files, and rare JPEG ones. All others stand upright without it.
+	// Upright also applies the EXIF orientation of PNG files, and of the rare JPEG files whose
+	// orientation is ignored otherwise. All other files are turned upright without it.
 	Upright bool
 	// CropMargins are cut off at the top, bottom, left and right, in percent of the height or width.
 	CropMargins [4]float64

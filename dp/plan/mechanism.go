@@ -24,7 +24,7 @@ import (
 // an example being in the sample with probability QThreshold/2⁶⁴, independently
 // of all others. Make one with New; Validate holds one that came from elsewhere.
 type Mechanism struct {
-	// Phase names the phase within its run, such as "prototypes-0" or "finetune".
+	// Phase names the phase within its run, such as "mixture" or "finetune".
 	Phase string
 	// QThreshold: an example takes part if and only if its 64-bit coin is below
 	// it. Zero if Everyone.

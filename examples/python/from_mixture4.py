@@ -1,1 +1,1 @@
-../../internal/method/mixture/mixture4.py
+../../internal/method/mixture/pixel_mixture.py

@@ -179,6 +179,7 @@ type slogWriter struct {
 }
 
 func (w *slogWriter) Write(b []byte) (int, error) {
+	// The errors of raft's codec do not unwrap, so errors.Is on the log's arguments would miss most of these.
 	if bytes.Contains(b, []byte(net.ErrClosed.Error())) {
 		return len(b), nil // this side has closed it: the coordinator stops
 	}

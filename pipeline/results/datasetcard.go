@@ -72,7 +72,7 @@ func (c DatasetCard) Text(folder string) ([]byte, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	n, counts := c.Origins.Drawn+c.Origins.Distilled+c.Origins.Public, make([]int, len(c.Classes))
+	n, counts := c.Origins.total(), make([]int, len(c.Classes))
 	for i := range n {
 		counts[c.Label(i)]++
 	}

@@ -48,7 +48,7 @@ var pageTemplate = template.Must(template.New(PageFile).Funcs(template.FuncMap{
 		}
 		return section.Percent(*share)
 	},
-}).Parse(pageText))
+}).Parse(pageText + storedText))
 
 // Power writes a small number, such as δ, with a power of ten.
 func Power(x float64) string {
@@ -178,19 +178,8 @@ func (r *Report) rows() (rows []pageRow) {
 		row(&c.Test.Right, what, "What whoever has this folder alone can reach.")
 		rows[len(rows)-1].Ours = true
 	}
-	if t := r.Teacher; t != nil {
-		row(t.HardAccuracy, "the same without soft labels", "By their folders alone, as whoever ignores the array probabilities of samples.npz has them.")
-		row(t.Accuracy, "the teacher itself", "A linear classifier of the encoder's features, learned from the private images within the same ε.")
-	}
-	if d := r.Distilled; d != nil {
-		row(d.Accuracy, fmt.Sprintf("the %d distilled images alone", d.Images), "With their soft labels, for as many epochs.")
-	}
 	n := r.BaselineImages
-	if p := r.Prototypes; p != nil {
-		row(p.BothAccuracy, fmt.Sprintf("%d of them", n), "As many as in the rows below: fine-tuned, with the private prototypes.")
-		row(p.Accuracy, fmt.Sprintf("%d images, the prototypes alone", n), "Sampled with the private prototypes and no gradient step: what fine-tuning adds stands against it.")
-		row(p.AdapterAccuracy, fmt.Sprintf("%d images, the adapter without its prototypes", n), "It was fine-tuned with them: this is what it loses without, not what fine-tuning reaches that never had any.")
-	}
+	r.Superseded.rows(row, n)
 	for _, name := range slices.Sorted(maps.Keys(r.Phases)) {
 		for _, a := range r.Phases[name].Ablations {
 			row(a.Accuracy, a.TrainedOn, a.Meaning)

@@ -2,22 +2,14 @@ package results
 
 import "github.com/dploda/dploda/internal/phase/sampler"
 
-// A Recipe, in the metadata of adapter.safetensors, says how to sample as the run did. The others are its parts,
-// and the credit for public images.
+// A Recipe, in the metadata of adapter.safetensors, says how to sample as the run did. Starts is a part of it.
 type (
-	Recipe       = sampler.Recipe
-	Starts       = sampler.Starts
-	Teaching     = sampler.Teaching
-	Distilling   = sampler.Distilling
-	PublicImages = sampler.PublicImages
+	Recipe = sampler.Recipe
+	Starts = sampler.Starts
 )
 
-// Where an image comes from, as samples.npz and images/origins.csv say it.
-const (
-	OriginDrawn     = sampler.OriginDrawn
-	OriginDistilled = sampler.OriginDistilled
-	OriginPublic    = sampler.OriginPublic
-)
+// OriginDrawn is the origin of an image that the network drew, as samples.npz and images/origins.csv say it.
+const OriginDrawn = sampler.OriginDrawn
 
 // RecipeFormat is the version of a Recipe.
 const RecipeFormat = sampler.RecipeFormat

@@ -69,9 +69,7 @@ type Report struct {
 	// NearestCentroidAccuracy is the nearest class mean of the real images.
 	NearestCentroidAccuracy *float64 `json:"nearest_centroid_accuracy,omitempty"`
 
-	Prototypes *Prototypes `json:"prototypes,omitempty"`
-	Teacher    *Teacher    `json:"teacher,omitempty"`
-	Distilled  *Distilled  `json:"distilled,omitempty"`
+	Superseded
 	// Phases are the parts of the phases that have no field above, by their names.
 	Phases map[string]*Phase `json:"phases,omitempty"`
 	// PublicImages is there where some of SyntheticImages are public ones.
@@ -228,36 +226,15 @@ func (r *Report) SharedSummary(runDir string) string {
 			accuracy("  "+c.Name, &c.Test.Right)
 		}
 	}
-	if t := r.Teacher; t != nil {
-		accuracy("  without soft labels", t.HardAccuracy)
-		accuracy("  the teacher itself", t.Accuracy)
-	}
-	if d := r.Distilled; d != nil {
-		accuracy("  distilled images alone", d.Accuracy)
-	}
+	r.Superseded.accuracies(accuracy)
 	accuracy(fmt.Sprintf("  on %d real images", r.RealImages), r.RealAccuracy)
-	if p := r.Prototypes; p != nil {
-		accuracy("  prototypes alone", p.Accuracy)
-		accuracy("  without prototypes", p.AdapterAccuracy)
-	}
 	accuracy("  public images only", r.PublicOnlyAccuracy)
 	if r.NoPublicClasses {
 		line("  public images only", "the base has no public classes to tell apart")
 	}
 	accuracy("  before any private step", r.BaseAccuracy)
 	accuracy("  nearest centroid (real)", r.NearestCentroidAccuracy)
-	if t := r.Teacher; t != nil && t.Rule != nil {
-		line("public images' likeness", "%.3f; they are handed out from %g on", t.Rule.Likeness, t.Rule.Least)
-	}
-	if r.Distilled != nil || r.PublicImages != nil {
-		line("handed out", "%s", r.Origins())
-	}
-	if d := r.Distilled; d != nil {
-		line("distilled images", "%s", terminal.Harmless(d.Sentence()))
-	}
-	if p := r.PublicImages; p != nil {
-		line("public images", "%s", terminal.Harmless(p.Sentence()))
-	}
+	r.supersededLines(line)
 	speed := ""
 	if r.ImagesPerSecond > 0 { // of private steps no rate is told
 		speed = terminal.Rate(r.ImagesPerSecond) + " images/s " + r.Training() + ", "

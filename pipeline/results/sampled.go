@@ -15,13 +15,13 @@ import (
 // Sampled is sample.json: what was drawn, and from what. The images are a
 // function of it and of the files that it names, apart from Complete.
 type Sampled struct {
-	Format     int           `json:"format"` // 1
-	Run        string        `json:"run"`
-	RunID      string        `json:"run_id"` // as in the run's privacy.json
-	TestMode   bool          `json:"test_mode"`
-	Base       string        `json:"base_sha256"`
-	Adapter    string        `json:"adapter_sha256"`
-	Prototypes string        `json:"prototypes_sha256"`
+	Format   int    `json:"format"` // 1
+	Run      string `json:"run"`
+	RunID    string `json:"run_id"` // as in the run's privacy.json
+	TestMode bool   `json:"test_mode"`
+	Base     string `json:"base_sha256"`
+	Adapter  string `json:"adapter_sha256"`
+	SupersededSampling
 	Shape      [3]int        `json:"shape"`   // channels, height, width
 	Classes    []string      `json:"classes"` // of the labels 0, 1, ...
 	Turn       []string      `json:"turn"`    // the classes of the images, in turn
@@ -31,9 +31,7 @@ type Sampled struct {
 	Arithmetic string        `json:"arithmetic"` // the kind of device
 	Complete   bool          `json:"complete"`
 
-	Counts       []int         `json:"counts,omitempty"`           // of each class, where they do not take equal turns
-	Distilled    int           `json:"distilled_images,omitempty"` // so many are painted from clusters, not drawn
-	PublicImages *PublicImages `json:"public_images,omitempty"`
+	Counts []int `json:"counts,omitempty"` // of each class, where they do not take equal turns
 
 	// Segments give the order of the classes, where a sampling with Counts has changed its size.
 	Segments []Segment `json:"segments,omitempty"`

@@ -91,7 +91,8 @@ func consistent(s *results.Sampled) bool {
 // extend makes f a continuation of the sampling in its folder, which may get more images and formats.
 // It refuses any other difference, and names it.
 func (f *sampling) extend(known *results.Sampled, proportional bool) error {
-	f.Kept, f.Segments, f.Distilled, f.PublicImages = known.Kept, known.Segments, known.Distilled, known.PublicImages
+	f.Kept, f.Segments = known.Kept, known.Segments
+	f.keepOrigins(known)
 	f.Formats = slices.Compact(slices.Sorted(slices.Values(slices.Concat(f.Formats, known.Formats))))
 	if known.Sample.Unrounded {
 		f.Sample.Unrounded = true
@@ -142,15 +143,6 @@ func (f *sampling) prepare(ctx context.Context, known *results.Sampled, finish b
 		return err
 	}
 	return f.save()
-}
-
-// countOrigins completes the sampling's description, and returns its generator.
-func (f *sampling) countOrigins() (*sampler.Generator, error) {
-	g, err := f.generator(f.Sampled)
-	if err == nil {
-		f.Distilled, f.PublicImages = g.Count(results.OriginDistilled, f.Sample.Images), g.Credit(f.Sample.Images)
-	}
-	return g, err
 }
 
 // removeParts tidies a complete folder up.

@@ -178,11 +178,7 @@ func (r *PoolReport) writeCard(set *pooledSet, members []*member, s *results.Sam
 	}
 	for _, m := range members {
 		if m.drawn != nil {
-			own := m.drawn.Origins()
-			card.Origins.Drawn += own.Drawn
-			card.Origins.Distilled += own.Distilled
-			card.Origins.Public += own.Public
-			card.Public = cmp.Or(card.Public, m.drawn.PublicImages)
+			addOrigins(&card, m.drawn)
 		}
 	}
 	return card.Write(r.Out)

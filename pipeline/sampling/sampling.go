@@ -122,12 +122,7 @@ func (r *SampleReport) Summary() string {
 	for _, sentence := range r.Conditions() {
 		b.WriteString(terminal.Harmless(sentence) + "\n")
 	}
-	if r.Distilled > 0 {
-		fmt.Fprintf(&b, "%d of the images, the first of their classes, are distilled.\n", r.Distilled)
-	}
-	if r.PublicImages != nil {
-		b.WriteString(terminal.Harmless(r.PublicImages.Sentence()) + "\n")
-	}
+	tellOrigins(&b, r.SupersededSampling)
 	switch {
 	case r.TestMode:
 		b.WriteString("The run was in test mode: neither it nor these images are private.\n")
@@ -231,7 +226,7 @@ func (m *sharedModel) fill(ctx context.Context, f *sampling, remote Remote, repo
 func (m *sharedModel) plan(opts SampleOptions, dev device.Device) (*results.Sampled, error) {
 	s := &results.Sampled{
 		Format: results.SampledFormat, Run: m.Name, RunID: m.RunID, TestMode: m.adapter.TestMode, Base: m.base.Hash,
-		Adapter: m.adapterHash, Prototypes: m.Recipe.Prototypes, Shape: m.base.Traits.Image,
+		Adapter: m.adapterHash, SupersededSampling: m.superseded(), Shape: m.base.Traits.Image,
 		Classes: m.Classes, Seed: opts.Seed, Arithmetic: dev.Kind(), Regions: m.regions(),
 	}
 	var err error

@@ -3,6 +3,7 @@ package api
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -215,14 +216,15 @@ func cause(err error) error {
 		err = outer.Err
 	}
 	network, isNetwork := errors.AsType[net.Error](err)
-	switch text := err.Error(); {
+	alert, _ := errors.AsType[*net.OpError](err)
+	switch {
 	case errors.Is(err, context.DeadlineExceeded) || isNetwork && network.Timeout():
 		return errors.New("it does not answer in time")
-	case strings.Contains(text, "remote error: tls: bad certificate"), strings.Contains(text, "remote error: tls: certificate"):
+	case alert != nil && alert.Op == "remote error": // the server has ended the TLS handshake
 		return errors.New("it refuses this identity: see whether the certificate is of this cluster, has expired or was revoked")
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
 		return errors.New("it closed the connection without an answer")
-	case strings.Contains(text, "first record does not look like a TLS handshake"), strings.Contains(text, "malformed HTTP"):
+	case errors.As(err, new(tls.RecordHeaderError)), strings.Contains(err.Error(), "malformed HTTP"): // net/http has no type for that
 		return errors.New("what listens there is not a coordinator")
 	}
 	return err

@@ -20,9 +20,6 @@ func (r *RunSpec) checkAttributes(c *checker) {
 	}
 	const one = "takes one label for each image: remove it, or data.attributes"
 	c.require("direct", r.Direct == nil, one)
-	c.require("prototypes", r.Prototypes == nil, one)
-	c.require("teacher", r.Teacher == nil, one)
-	c.require("distill", r.Distill == nil, one)
 	c.require("data.attributes", r.Mixture != nil && r.Mixture.Format >= TokenFormat && r.Guide != nil,
 		"needs a mixture and a guide of format 5 or later, since no other method draws several labels: 'dploda init' writes them, for a base that draws pixels and without --method")
 }

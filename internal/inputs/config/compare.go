@@ -79,7 +79,7 @@ type Training struct {
 type Method struct {
 	Kind       string // MethodDirect, MethodDefault, or an adapter.kind
 	Mixture    bool
-	Superseded bool // it names prototypes or a teacher, as a stored comparison may
+	Superseded bool // only a stored comparison may name it
 }
 
 // MethodDirect trains a classifier on the images themselves.
@@ -90,10 +90,7 @@ const MethodDefault = "default"
 
 // ParseMethod reads default or direct; or loda, lora or full, which +mixture may follow.
 func ParseMethod(name string) (m Method, ok bool) {
-	rest := name
-	for _, suffix := range []string{"+teacher", "+public-images", "+prototypes"} {
-		rest = strings.TrimSuffix(rest, suffix)
-	}
+	rest := trimSuperseded(name)
 	m.Superseded = rest != name
 	m.Kind, m.Mixture = strings.CutSuffix(rest, "+mixture")
 	return m, name == MethodDefault || name == MethodDirect || slices.Contains([]string{"loda", "lora", "full"}, m.Kind)

@@ -82,7 +82,6 @@ func TestStepsOfEachMethod(t *testing.T) {
 func TestBadDirectRunsAndParts(t *testing.T) {
 	for text, want := range map[string]string{
 		"direct: {}\nbase: builtin:omniglot":     "base is for runs that make images",
-		"direct: {}\nteacher: {epsilon: 1}":      "teacher is for runs that make images",
 		"direct: {}\nsample: {images: 5}":        "sample is for runs that make images",
 		"direct: {shift: 1}":                     "direct.shift must be at least 0 and less than 1",
 		"data_share: 0":                          "data_share must be more than 0",

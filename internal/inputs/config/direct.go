@@ -64,8 +64,6 @@ func (r *RunSpec) checkDirect(c *checker) {
 		{"thumbnail", r.Thumbnail, usual.Thumbnail},
 		{"mixture", r.Mixture, usual.Mixture},
 		{"guide", r.Guide, usual.Guide},
-		{"prototypes", r.Prototypes, usual.Prototypes},
-		{"teacher", r.Teacher, usual.Teacher},
 		{"adapter", r.Adapter, usual.Adapter},
 		{"finetune.time_range", r.Finetune.TimeRange, usual.Finetune.TimeRange},
 		{"finetune.time_power", r.Finetune.TimePower, usual.Finetune.TimePower},

@@ -7,6 +7,7 @@ import (
 	"math"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -282,7 +283,9 @@ func start(node ast.Node) *token.Token {
 func unknownKey(path, key string, t reflect.Type) string {
 	var names []string
 	for f := range fields(t) {
-		names = append(names, yamlName(f))
+		if path != "" || !slices.Contains(supersededKeys, yamlName(f)) {
+			names = append(names, yamlName(f))
+		}
 	}
 	where := ""
 	if path != "" {
@@ -376,8 +379,8 @@ func quote(node ast.Node) string {
 // fields are the fields of a struct type that have keys.
 func fields(t reflect.Type) iter.Seq[reflect.StructField] {
 	return func(yield func(reflect.StructField) bool) {
-		for i := range t.NumField() {
-			if f := t.Field(i); yamlName(f) != "-" && !yield(f) {
+		for _, f := range reflect.VisibleFields(t) {
+			if !f.Anonymous && yamlName(f) != "-" && !yield(f) {
 				return
 			}
 		}

@@ -54,7 +54,7 @@ func (r *RunSpec) Unsaid() string {
 	var absent []string
 	for _, k := range Keys(r) {
 		switch {
-		case slices.Contains(said, k.Path):
+		case slices.Contains(said, k.Path), slices.Contains(supersededKeys, k.Path):
 		case k.Section() == nil:
 			fmt.Fprintf(&b, "#   %s: %s\n", k.Path, k.Text())
 		case k.Value.Kind() == reflect.Pointer:

@@ -23,7 +23,11 @@ func TestResolvedAndUnsaidNameEveryKeyOnce(t *testing.T) {
 				named++
 			}
 		}
-		if k.Section() == nil && named != 1 {
+		want := 1
+		if section, _, _ := strings.Cut(k.Path, "."); slices.Contains(supersededKeys, section) {
+			want = 0 // a new run refuses it
+		}
+		if k.Section() == nil && named != want {
 			t.Errorf("%s is named %d times", k.Path, named)
 		}
 	}

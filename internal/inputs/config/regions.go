@@ -17,9 +17,6 @@ func (r *RunSpec) checkRegions(c *checker) {
 	}
 	const none = "draws no masks or boxes: remove it, or data.annotations"
 	c.require("direct", r.Direct == nil, none)
-	c.require("prototypes", r.Prototypes == nil, none)
-	c.require("teacher", r.Teacher == nil, none)
-	c.require("distill", r.Distill == nil, none)
 	c.require("data.annotations", r.Regions != nil && r.Mixture != nil && r.Mixture.Format == Format && r.Guide != nil && r.Guide.Format == Format,
 		"needs the sections regions, mixture and guide, the last two of format 6: 'dploda init' writes them, for a base that draws pixels and without --method")
 	if r.Regions != nil {

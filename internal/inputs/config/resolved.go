@@ -20,7 +20,7 @@ func (r *RunSpec) Shareable() []byte {
 	part := *r
 	part.Privacy.Domain, part.Evaluate.Features = "", ""
 	part.hideEncoderFolder()
-	public := []string{"seed", "privacy", "prototypes", "teacher", "distill", "mixture", "guide", "adapter", "finetune", "sample", "evaluate", "data_share", "score", "labels"}
+	public := append([]string{"seed", "privacy", "mixture", "guide", "adapter", "finetune", "sample", "evaluate", "data_share", "score", "labels"}, supersededKeys...)
 	if r.Direct != nil {
 		public = []string{"seed", "privacy", "direct", "finetune", "data_share", "score"}
 	}
@@ -102,11 +102,11 @@ func samePretrain(p PretrainSpec) PretrainSpec { return p }
 // text is the run after part, which also takes out of the defaults what it takes out of
 // the run.
 func (r *RunSpec) text(part func(RunSpec) RunSpec) yaml.MapSlice {
-	return textOf(part(*r), part(withSections(defaultRun())), FirstRunKeys)
+	return textOf(part(*r), part(withSections(defaultRun())), FrozenRunKeys)
 }
 
 func (p *PretrainSpec) text(part func(PretrainSpec) PretrainSpec) yaml.MapSlice {
-	return textOf(part(*p), part(withSections(defaultPretrain())), FirstPretrainKeys)
+	return textOf(part(*p), part(withSections(defaultPretrain())), FrozenPretrainKeys)
 }
 
 func marshal(text yaml.MapSlice) []byte {

@@ -23,22 +23,20 @@ type RunSpec struct {
 	Image []int `yaml:"image,omitempty"`
 	// Thumbnail is the [height, width] at which the mixture and the network work, if that is less than image's.
 	// The guide then enlarges their images and adds the detail.
-	Thumbnail  []int       `yaml:"thumbnail,omitempty"`
-	Privacy    Privacy     `yaml:"privacy"`
-	Prototypes *Prototypes `yaml:"prototypes,omitempty"` // nil: no such stage
-	Teacher    *Teacher    `yaml:"teacher,omitempty"`    // nil: no such stage
-	Distill    *Distill    `yaml:"distill,omitempty"`    // nil: no such stage
-	Mixture    *Mixture    `yaml:"mixture,omitempty"`    // nil: diffusion starts from pure noise
-	Guide      *Guide      `yaml:"guide,omitempty"`      // nil: images are not steered
-	Regions    *Regions    `yaml:"regions,omitempty"`    // nil: images have no masks or boxes
-	Direct     *Direct     `yaml:"direct,omitempty"`     // nil: the run makes images
-	Score      *Score      `yaml:"score,omitempty"`      // nil: no such stage
-	Sites      *Sites      `yaml:"sites,omitempty"`      // nil: the run is this site's alone
-	Adapter    Adapter     `yaml:"adapter"`
-	Finetune   Finetune    `yaml:"finetune"`
-	Sample     Sample      `yaml:"sample"`
-	Evaluate   Evaluate    `yaml:"evaluate"`
-	Workers    Workers     `yaml:"workers"`
+	Thumbnail  []int   `yaml:"thumbnail,omitempty"`
+	Privacy    Privacy `yaml:"privacy"`
+	Superseded `yaml:",inline"`
+	Mixture    *Mixture `yaml:"mixture,omitempty"` // nil: diffusion starts from pure noise
+	Guide      *Guide   `yaml:"guide,omitempty"`   // nil: images are not steered
+	Regions    *Regions `yaml:"regions,omitempty"` // nil: images have no masks or boxes
+	Direct     *Direct  `yaml:"direct,omitempty"`  // nil: the run makes images
+	Score      *Score   `yaml:"score,omitempty"`   // nil: no such stage
+	Sites      *Sites   `yaml:"sites,omitempty"`   // nil: the run is this site's alone
+	Adapter    Adapter  `yaml:"adapter"`
+	Finetune   Finetune `yaml:"finetune"`
+	Sample     Sample   `yaml:"sample"`
+	Evaluate   Evaluate `yaml:"evaluate"`
+	Workers    Workers  `yaml:"workers"`
 	// Labels counts only in a run with several labels.
 	Labels *LabelStatistics `yaml:"labels,omitempty"`
 	// CheckpointEvery is the number of steps between checkpoints.
@@ -70,18 +68,6 @@ const (
 	AddRemove  = "add-remove"
 	ReplaceOne = "replace-one"
 )
-
-// Prototypes is superseded: a stored config may have it, and a new run refuses it (docs/compatibility.md).
-type Prototypes struct {
-	// Clusters is the number of means that are released for each class.
-	Clusters int `yaml:"clusters"`
-	// Rounds is the number of k-means rounds. The first gives the class means.
-	Rounds int `yaml:"rounds"`
-	// NoiseMultiplier is the noise's standard deviation in each round, divided by the sensitivity.
-	NoiseMultiplier float64 `yaml:"noise_multiplier"`
-	// Size is the side, in pixels, to which images are pooled before they are averaged.
-	Size int `yaml:"size"`
-}
 
 // Adapter says what is trained on top of the base.
 type Adapter struct {
@@ -249,17 +235,10 @@ func defaultRun() RunSpec {
 	}
 }
 
-// DefaultPrototypes is the section before its keys are read, if there is one.
-func DefaultPrototypes() *Prototypes {
-	return &Prototypes{Clusters: 5, Rounds: 3, NoiseMultiplier: 20, Size: 14}
-}
-
 func (r *RunSpec) fill() {
 	r.Data.fill()
 	words(&r.Defaults, &r.Privacy.Adjacency, &r.Adapter.Kind, &r.Adapter.Nonlinearity, &r.Finetune.Optimizer, &r.Sample.Sampler, &r.Evaluate.Choose)
-	if r.Teacher != nil {
-		words(&r.Teacher.PublicImages)
-	}
+	r.Superseded.fill()
 	if r.Direct != nil {
 		words(&r.Direct.Kind)
 		if r.NeedsTuning() { // the tuned values are a generator's

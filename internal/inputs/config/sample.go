@@ -51,7 +51,7 @@ func (r *RunSpec) checkSample(c *checker) {
 		"needs adapter.kind loda with a nonlinearity, since an export merges other adapters into the base")
 	c.require("sample.refine_noise", r.Sample.RefineNoise == 0 || r.canRefine(),
 		"needs the section guide, and mixture.format 4 or later")
-	c.require("sample.tune", !r.Sample.Tune || r.Sample.RefineNoise > 0 && r.Teacher == nil, "needs sample.refine_noise, and goes with no teacher")
+	c.require("sample.tune", !r.Sample.Tune || r.Sample.RefineNoise > 0, "needs sample.refine_noise")
 }
 
 func (s Sample) check(c *checker) {

@@ -4,7 +4,8 @@ import "reflect"
 
 // sectionDefaults are the optional sections that begin with other values than zero.
 func sectionDefaults() []any {
-	return []any{DefaultPrototypes(), DefaultTeacher(), DefaultDistill(), DefaultMixture(), DefaultGuide(), DefaultRegions(), DefaultDirect(), DefaultScore(), DefaultLabelStatistics(), DefaultAutoencoder()}
+	return append(supersededDefaults(),
+		DefaultMixture(), DefaultGuide(), DefaultRegions(), DefaultDirect(), DefaultScore(), DefaultLabelStatistics(), DefaultAutoencoder())
 }
 
 // newSection returns a pointer of type t to a section before its keys are read, and whether

@@ -174,9 +174,6 @@ func (r *RunSpec) checkSites(c *checker) {
 	c.require("data.public", !r.Data.Public, "must be false in a joint run, whose other sites count on this one's noise")
 	c.require("privacy.adjacency", r.Privacy.Adjacency == AddRemove, "must be %s in a joint run", AddRemove)
 	c.require("direct", r.Direct == nil, alone)
-	c.require("prototypes", r.Prototypes == nil, alone)
-	c.require("teacher", r.Teacher == nil, alone)
-	c.require("distill", r.Distill == nil, alone)
 	c.require("data_share", !r.Partial(), alone)
 	c.require("score.parallel", r.Score == nil || r.Score.Parallel, "must be true in a joint run, so that it takes nothing from the other phases")
 	c.require("sites.joint_score", !s.JointScore || r.Score != nil, "needs the section score and one of "+

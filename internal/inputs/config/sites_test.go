@@ -30,7 +30,6 @@ func TestAJointConfigIsChecked(t *testing.T) {
 		{"joint: Cyst", "joint: Cysts", `no place for the class "cyst"`},
 		{"[tumor, Cyst]", "[Cyst, Cyst]", "a name twice"},
 		{"epsilon: 3", "epsilon: 3, adjacency: replace-one", "in a joint run"},
-		{"sites:", "prototypes: {}\nsites:", "for a run of one site"},
 	} {
 		if _, err := ParseRun("config.yaml", []byte(strings.Replace(jointConfig, c[0], c[1], 1)), nil); err == nil || !strings.Contains(err.Error(), c[2]) {
 			t.Errorf("with %q: got %v, want %q", c[1], err, c[2])

@@ -8,70 +8,39 @@ import (
 	"github.com/goccy/go-yaml"
 )
 
-// The keys of the first release, in its order, by section. These lists never change: a coordinator
-// that does not report its keys is assumed to know exactly these.
-var (
-	FirstRunKeys = map[string]string{
-		"":                       "name seed data base privacy prototypes adapter finetune sample evaluate workers checkpoint_every",
-		"data":                   firstDataKeys,
-		"data.transform":         firstTransformKeys,
-		"privacy":                "domain epsilon delta adjacency",
-		"prototypes":             "clusters rounds noise_multiplier size",
-		"adapter":                "kind rank alpha nonlinearity targets",
-		"finetune":               "batch steps copies clip optimizer learning_rate final_learning_rate beta1 beta2 ema time_range label_drop training_curve loss_bound adaptive_clip",
-		"finetune.adaptive_clip": "quantile learning_rate",
-		"sample":                 "images sampler steps guidance eta",
-		"evaluate":               "classifiers epochs batch learning_rate augment hold_out choose features",
-		"workers":                "count min processes threads kinds speeds micro_batch",
-	}
-	FirstPretrainKeys = map[string]string{
-		"":                    "name seed data start classes broad_classes unet codec prototype_channel prediction schedule train grids",
-		"data":                firstDataKeys,
-		"data.transform":      firstTransformKeys,
-		"unet":                "sample_size block_out_channels layers_per_block down_block_types up_block_types norm_num_groups norm_eps attention_head_dim add_attention downsample_padding flip_sin_to_cos freq_shift",
-		"codec":               "unshuffle",
-		"train":               "images batch learning_rate weight_decay ema warmup condition_mix prototype_clusters handwriting",
-		"train.condition_mix": "none class both prototype",
-		"train.handwriting":   "copies ink_box degrees shear scale shift stroke ink",
-	}
-)
-
-const (
-	firstDataKeys      = "kind public folder images labels class_names transform corrupt train_images test_images classes seed units nominal_size"
-	firstTransformKeys = "channels resize crop pad"
-)
-
-// textOf is a spec as the text that stands for it in run folders, in a cluster's log and in
-// hashes, which every version must write alike: first the keys of the first release, whatever
-// their values; then, by name, each later key that differs from its default. So a key that a
-// version adds changes the text of those configs alone that use it, and an earlier version
-// reads all others. It follows that a default never changes: what a file does not say has one
-// meaning for ever. Tuned values are filled in before a spec has a text (see WithTuned).
+// textOf returns the canonical text of a spec, which stands for it in run folders, in a cluster's log and in
+// hashes. Every version of dploda must write the same text for the same spec. It has
 //
-// Sections that a config may leave out have in defaults the values that their keys begin with.
-func textOf(spec, defaults any, first map[string]string) yaml.MapSlice {
-	return sectionText(reflect.ValueOf(spec), reflect.ValueOf(defaults), first, "")
+//   - the frozen keys (FrozenRunKeys, FrozenPretrainKeys) in their fixed order, whatever their values, and
+//   - in alphabetical order, each other key whose value differs from its default.
+//
+// So adding a key to dploda changes the text of only those configs that use it. For the same reason a default
+// must never change. Tuned values are filled in before a spec has a text (see WithTuned).
+//
+// defaults must have every optional section, with the default values of its keys.
+func textOf(spec, defaults any, frozen map[string]string) yaml.MapSlice {
+	return sectionText(reflect.ValueOf(spec), reflect.ValueOf(defaults), frozen, "")
 }
 
-func sectionText(spec, defaults reflect.Value, first map[string]string, path string) yaml.MapSlice {
+func sectionText(spec, defaults reflect.Value, frozen map[string]string, path string) yaml.MapSlice {
 	text := yaml.MapSlice{}
-	known := strings.Fields(first[path])
+	known := strings.Fields(frozen[path])
 	for _, f := range inOrder(spec.Type(), known) {
 		key, options, _ := strings.Cut(f.Tag.Get("yaml"), ",")
 		value, usual := spec.FieldByIndex(f.Index), defaults.FieldByIndex(f.Index)
-		released, optional := slices.Contains(known, key), f.Type.Kind() == reflect.Pointer
+		isFrozen, optional := slices.Contains(known, key), f.Type.Kind() == reflect.Pointer
 		if optional && value.IsNil() {
 			continue
 		}
 		if section(f.Type) != nil {
-			inner := sectionText(reflect.Indirect(value), reflect.Indirect(usual), first, strings.TrimPrefix(path+"."+key, "."))
-			if len(inner) > 0 || optional || released && options != "omitempty" {
+			inner := sectionText(reflect.Indirect(value), reflect.Indirect(usual), frozen, strings.TrimPrefix(path+"."+key, "."))
+			if len(inner) > 0 || optional || isFrozen && options != "omitempty" {
 				text = append(text, yaml.MapItem{Key: key, Value: inner})
 			}
 			continue
 		}
 		unsaid := reflect.DeepEqual(value.Interface(), usual.Interface())
-		if released {
+		if isFrozen {
 			unsaid = options == "omitempty" && isEmpty(value)
 		}
 		if !unsaid {
@@ -81,8 +50,8 @@ func sectionText(spec, defaults reflect.Value, first map[string]string, path str
 	return text
 }
 
-// inOrder are a section's fields: those of the first release in its order, then the others by
-// their keys, wherever the struct has them.
+// inOrder returns a section's fields in the order of the canonical text: first those that known lists,
+// then the others sorted by key.
 func inOrder(t reflect.Type, known []string) []reflect.StructField {
 	place := func(f reflect.StructField) int {
 		if i := slices.Index(known, yamlName(f)); i >= 0 {
@@ -98,7 +67,7 @@ func inOrder(t reflect.Type, known []string) []reflect.StructField {
 	})
 }
 
-// isEmpty is what omitempty leaves out: also a list that is there and empty.
+// isEmpty reports whether omitempty leaves v out: a zero value, or a list without items.
 func isEmpty(v reflect.Value) bool {
 	return v.IsZero() || v.Kind() == reflect.Slice && v.Len() == 0
 }

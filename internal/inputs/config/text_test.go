@@ -56,13 +56,14 @@ func TestLaterKeysLeaveStoredConfigsAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	usual := defaultRun()
-	usual.Prototypes, usual.Teacher, run.Teacher = DefaultPrototypes(), DefaultTeacher(), DefaultTeacher()
+	usual.Superseded = withSections(Superseded{})
+	run.Teacher, run.Distill = new(*usual.Teacher), new(*usual.Distill)
 	usual.Direct, usual.Score, run.Direct, run.Score = DefaultDirect(), DefaultScore(), DefaultDirect(), DefaultScore()
-	usual.Distill, run.Distill, usual.Mixture, run.Mixture = DefaultDistill(), DefaultDistill(), DefaultMixture(), DefaultMixture()
+	usual.Mixture, run.Mixture = DefaultMixture(), DefaultMixture()
 	usual.Guide, run.Guide, usual.Labels, run.Labels = DefaultGuide(), DefaultGuide(), DefaultLabelStatistics(), DefaultLabelStatistics()
 	usual.Regions, run.Regions, usual.Data.Annotations, run.Data.Annotations = DefaultRegions(), DefaultRegions(), &Annotations{}, &Annotations{}
 	usual.Sites, run.Sites = &Sites{}, &Sites{}
-	everySection(t, *run, usual, FirstRunKeys)
+	everySection(t, *run, usual, FrozenRunKeys)
 
 	base, err := LoadPretrain("testdata/released/pretrain-broad.yaml")
 	if err != nil {
@@ -72,7 +73,7 @@ func TestLaterKeysLeaveStoredConfigsAlone(t *testing.T) {
 	base.Knowledge, base.Autoencoder = &Knowledge{}, DefaultAutoencoder()
 	first.Train.Handwriting, first.Knowledge, first.Autoencoder = &Handwriting{}, &Knowledge{}, DefaultAutoencoder()
 	first.Data.Annotations, base.Data.Annotations = &Annotations{}, &Annotations{}
-	everySection(t, *base, first, FirstPretrainKeys)
+	everySection(t, *base, first, FrozenPretrainKeys)
 }
 
 func everySection(t *testing.T, spec, defaults any, first map[string]string) {

@@ -2,6 +2,7 @@ package imports
 
 import (
 	"io/fs"
+	"iter"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -37,24 +38,53 @@ func TestOnlyPackageStoredNamesARelease(t *testing.T) {
 			t.Errorf("%q names a release: %v", line, !want)
 		}
 	}
-	err := fs.WalkDir(os.DirFS(root), ".", func(path string, d fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case d.IsDir() && (path == "internal/method/stored" || d.Name() == "testdata" || path != "." && d.Name()[0] == '.'):
-			return fs.SkipDir
-		case !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
-			return nil
+	for path, line := range linesOutsideStored(t, root) {
+		if strings.ContainsAny(line, "0123456789") && names.MatchString(line) {
+			t.Errorf("%s names a release, which only internal/method/stored may: %s", path, strings.TrimSpace(line))
 		}
-		source, err := os.ReadFile(filepath.Join(root, path))
-		for line := range strings.Lines(string(source)) {
-			if strings.ContainsAny(line, "0123456789") && names.MatchString(line) {
-				t.Errorf("%s names a release, which only internal/method/stored may: %s", path, strings.TrimSpace(line))
+	}
+}
+
+// A package below internal/method/stored, or a public one, keeps the declarations that stored files need in its stored.go.
+// The word prototype is allowed: today's bases may have a prototype channel.
+func TestOnlyStoredKnowsSupersededMethods(t *testing.T) {
+	declared := 0
+	for path, line := range linesOutsideStored(t, filepath.Join("..", "..", "..")) {
+		switch lower := strings.ToLower(line); {
+		case !strings.Contains(lower, "teacher") && !strings.Contains(lower, "distil"):
+		case filepath.Base(path) == "stored.go":
+			declared++
+		default:
+			t.Errorf("%s names a superseded method: %s", path, strings.TrimSpace(line))
+		}
+	}
+	if declared == 0 {
+		t.Error("not even a stored.go names one: the test sees nothing")
+	}
+}
+
+// linesOutsideStored yields the path and text of each line of the program's Go source.
+func linesOutsideStored(t *testing.T, root string) iter.Seq2[string, string] {
+	return func(yield func(path, line string) bool) {
+		err := fs.WalkDir(os.DirFS(root), ".", func(path string, d fs.DirEntry, err error) error {
+			switch {
+			case err != nil:
+				return err
+			case d.IsDir() && (path == "internal/method/stored" || d.Name() == "testdata" || path != "." && d.Name()[0] == '.'):
+				return fs.SkipDir
+			case !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
+				return nil
 			}
+			source, err := os.ReadFile(filepath.Join(root, path))
+			for line := range strings.Lines(string(source)) {
+				if !yield(path, line) {
+					return fs.SkipAll
+				}
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
 		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 }

@@ -79,10 +79,10 @@ func TestABlobIsPaintedOnlyWhereItTellsAClassAndMoves(t *testing.T) {
 }
 
 const paintedInPyTorch = `
-import json, sys, torch, mixture4
+import json, sys, torch, pixel_mixture
 values, uniform, images, wanted = map(torch.tensor, json.load(sys.stdin))
-blobs = mixture4.draw_blobs(values, (24, 32), lambda *_: torch.special.ndtri(uniform))
-torch.testing.assert_close(mixture4.paint(images.reshape(-1, 3, 24, 32), values, blobs).flatten(1), wanted, atol=1e-3, rtol=0)
+blobs = pixel_mixture.draw_blobs(values, (24, 32), lambda *_: torch.special.ndtri(uniform))
+torch.testing.assert_close(pixel_mixture.paint(images.reshape(-1, 3, 24, 32), values, blobs).flatten(1), wanted, atol=1e-3, rtol=0)
 assert (wanted != images).any(1).tolist() == [False, True] * 4
 `
 

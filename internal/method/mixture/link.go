@@ -13,7 +13,7 @@ import (
 	"github.com/dploda/dploda/model/diffusion"
 )
 
-//go:embed mixture4.py
+//go:embed pixel_mixture.py
 var module []byte
 
 // A Source is what sampling needs of a mixture's file.

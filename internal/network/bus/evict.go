@@ -144,8 +144,8 @@ func (g *guard) evict(worker string) {
 	}
 }
 
-// The server tells of a violation in its log alone: to an error line's format it
-// puts the connection's id first and what happened last.
+// nats-server has no event or callback for a violated permission, so the guard reads its log. The format
+// of such a line begins with the connection's id and ends with one of broken.
 var (
 	connectionID = regexp.MustCompile(`^[^"]*? - cid:(\d+)`)
 	broken       = []string{"Publish Violation - ", "Subscription Violation - "}

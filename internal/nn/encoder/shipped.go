@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// Teachers name their encoder by its hash, so these bytes never change.
+// Stored models name this encoder by its hash, so these bytes never change.
 //
 //go:embed edges.safetensors
 var shippedFile []byte

@@ -1,9 +1,7 @@
 package sampler
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 )
 
 // Class is that of image i.
@@ -102,30 +100,5 @@ func (g *Generator) Notes() (notes []string) {
 	return notes
 }
 
-// Where an image comes from, as samples.npz and images/origins.csv say it.
-const (
-	OriginDrawn     = "drawn"     // by the network
-	OriginDistilled = "distilled" // painted from a released cluster mean
-	OriginPublic    = "public"    // a real image of the base's public set
-)
-
-// PublicImages credits those among the images handed out that no network drew.
-type PublicImages struct {
-	Images    int      `json:"images"`
-	Unchanged int      `json:"unchanged"` // the others are mirrored or moved a little
-	Classes   []string `json:"classes"`   // all of whose images they are
-	// After is how many distilled images come first in such a class.
-	After   int    `json:"after_distilled,omitempty"`
-	Source  string `json:"source"`
-	Licence string `json:"licence"`
-}
-
-// Sentence is the credit for people.
-func (p *PublicImages) Sentence() string {
-	which := "all"
-	if p.After > 0 {
-		which = fmt.Sprintf("all but the first %d, which are distilled,", p.After)
-	}
-	return fmt.Sprintf("%d of the images are public ones that the teacher chose, %d as they are and %d hardly changed: %s of %s. Source: %s. Licence: %s.",
-		p.Images, p.Unchanged, p.Images-p.Unchanged, which, strings.Join(p.Classes, ", "), p.Source, p.Licence)
-}
+// OriginDrawn is the origin of an image that the network drew, as samples.npz and images/origins.csv say it.
+const OriginDrawn = "drawn"

@@ -23,10 +23,8 @@ type Recipe struct {
 	Classes []string `json:"classes"`
 	// TimeRange are the timesteps [from, to) at which the adapters are on.
 	TimeRange   [2]int        `json:"time_range"`
-	Prototypes  string        `json:"prototypes_sha256,omitempty"`  // of prototypes.safetensors
 	Autoencoder string        `json:"autoencoder_sha256,omitempty"` // of the base; the adapter itself names its network
 	Encoder     string        `json:"encoder_sha256,omitempty"`     // of the guide's
-	Teacher     *Teaching     `json:"teacher,omitempty"`
 	Mixture     *Starts       `json:"mixture,omitempty"`
 	Image       []int         `json:"image,omitempty"`     // the config's key
 	Thumbnail   []int         `json:"thumbnail,omitempty"` // likewise
@@ -35,6 +33,8 @@ type Recipe struct {
 	EncoderSettings string `json:"encoder_settings,omitempty"`
 	// Files has the SHA-256 of each file beside the adapter that carries its own sampling settings.
 	Files map[string]string `json:"files,omitempty"`
+
+	Superseded
 }
 
 // RecipeFormat is its version.
@@ -68,10 +68,6 @@ func (r *Recipe) validate() error {
 		return fmt.Errorf("has the run id %q, which is none", r.RunID)
 	case len(r.Classes) == 0:
 		return errors.New("names no classes")
-	case r.Teacher != nil && !(r.Teacher.Trust >= 0 && r.Teacher.Trust <= 1 && r.Teacher.Temperature > 0):
-		return fmt.Errorf("trusts its teacher by %v at the temperature %v, which cannot be", r.Teacher.Trust, r.Teacher.Temperature)
-	case r.Teacher != nil && r.Teacher.Distilling != Distilling{} && !r.Teacher.Distilling.possible():
-		return fmt.Errorf("distils %d images of each class in %d steps, which cannot be", r.Teacher.Distilling.PerClass, r.Teacher.Distilling.Steps)
 	case r.Mixture != nil && !(r.Mixture.Noise >= 0 && r.Mixture.Noise <= config.MaxMixtureNoise && r.TimeRange[1] > 0):
 		return fmt.Errorf("starts from a mixture with noise %v, which cannot be", r.Mixture.Noise)
 	case r.TimeRange[0] < 0 || r.TimeRange[0] > r.TimeRange[1]:
@@ -93,12 +89,9 @@ func (r *Recipe) AddFile(name, hash string) {
 
 // Hashes returns the SHA-256 of every file that sampling needs beside the adapter, by its name in share/.
 func (r *Recipe) Hashes() map[string]string {
-	hashes := map[string]string{"prototypes.safetensors": r.Prototypes}
+	hashes := r.Superseded.hashes()
 	if r.Mixture != nil {
 		hashes["mixture.safetensors"] = r.Mixture.Hash
-	}
-	if r.Teacher != nil {
-		hashes["teacher.safetensors"], hashes["clusters.safetensors"] = r.Teacher.Hash, r.Teacher.Distilling.Hash
 	}
 	maps.Copy(hashes, r.Files)
 	maps.DeleteFunc(hashes, func(_, hash string) bool { return hash == "" })
@@ -114,25 +107,4 @@ func (r *Recipe) Times() diffusion.Range {
 type Starts struct {
 	Hash  string  `json:"sha256"` // of mixture.safetensors
 	Noise float64 `json:"noise"`  // mixture.noise
-}
-
-// Teaching is the part of a Recipe that says what is done with a stored model's teacher.
-type Teaching struct {
-	Hash        string  `json:"sha256"` // of teacher.safetensors
-	Temperature float64 `json:"temperature"`
-	Trust       float64 `json:"trust"`
-	// Knowledge is the hash of the base's encoder and public images where these are handed out.
-	Knowledge  string     `json:"knowledge_sha256,omitempty"`
-	Distilling Distilling `json:"distill,omitzero"`
-}
-
-// Distilling is the part of a Recipe that says which images are painted from clusters, and how.
-type Distilling struct {
-	Hash     string `json:"sha256"` // of clusters.safetensors
-	PerClass int    `json:"per_class"`
-	Steps    int    `json:"steps"`
-}
-
-func (d Distilling) possible() bool {
-	return d.PerClass > 0 && d.Steps > 0 && d.Steps <= config.MostDistillSteps
 }

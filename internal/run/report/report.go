@@ -166,7 +166,7 @@ func (r *Run) WriteStatement(g *sampler.Generator, retaken []string) (*privacy.S
 		s.Describe("", fmt.Sprintf("holds only if the public encoder (DINOv2, sha256 %s) has not learned from the private images", r.Encoder.Hash))
 	}
 	if n := r.SyntheticImages(); g != nil {
-		origins := results.CountOrigins(n, g.Count(results.OriginDistilled, n), g.Credit(n))
+		origins := results.Origins{Drawn: n}
 		s.HandsOut(origins.String(), origins.Public)
 	}
 	if err := s.HashFiles(r.Folder.Share()); err != nil {

@@ -13,11 +13,17 @@ import (
 // File lies beside the adapter of a run that distils images.
 const File = "clusters.safetensors"
 
+// mostSteps is the limit that configs had for distill.steps.
+const mostSteps = 1000
+
 // Format supplies the distilled images.
 var Format = sampler.Format{File: File, Describe: describe, Open: func(g *sampler.Generator, recipe *sampler.Recipe, content []byte) (sampler.Link, error) {
 	source, ok := sampler.First[featureSource](g)
 	if !ok || recipe.Teacher == nil {
 		return nil, nil
+	}
+	if d := recipe.Teacher.Distilling; d.PerClass < 1 || d.Steps < 1 || d.Steps > mostSteps {
+		return nil, fmt.Errorf("the adapter distils %d images of each class from it in %d steps, which cannot be", d.PerClass, d.Steps)
 	}
 	return open(recipe.Teacher.Distilling, content, len(g.Classes), source.FeatureEncoder(), g.Base)
 }}

@@ -12,11 +12,11 @@ import (
 )
 
 const sampledInPyTorch = `
-import base64, json, sys, torch, mixture4
+import base64, json, sys, torch, pixel_mixture
 from safetensors.torch import load
 for file, shape, uniform, z, want in json.load(sys.stdin):
     draws = iter([torch.special.ndtri(torch.tensor([[uniform]])), torch.tensor([z])])
-    got, _, _ = mixture4.draw(load(base64.b64decode(file)), shape, torch.tensor([1]), lambda *_: next(draws), torch.ones(1), 0, 1, False)
+    got, _, _ = pixel_mixture.draw(load(base64.b64decode(file)), shape, torch.tensor([1]), lambda *_: next(draws), torch.ones(1), 0, 1, False)
     torch.testing.assert_close(got.flatten(), torch.tensor(want), atol=1e-4, rtol=0)
 `
 

@@ -41,12 +41,12 @@ func FuzzDecode(f *testing.F) {
 }
 
 const sampledInPyTorch = `
-import base64, json, sys, torch, mixture4
+import base64, json, sys, torch, pixel_mixture
 from safetensors.torch import load
 file, shape, *rows = json.load(sys.stdin)
 attributes, uniform, z, places, *wanted = map(torch.tensor, rows)
 draws = iter([torch.special.ndtri(uniform), z, torch.special.ndtri(places)])
-for got, want in zip(mixture4.draw5(load(base64.b64decode(file)), shape, torch.arange(len(z)) % 2, lambda *_: next(draws), attributes), wanted):
+for got, want in zip(pixel_mixture.draw5(load(base64.b64decode(file)), shape, torch.arange(len(z)) % 2, lambda *_: next(draws), attributes), wanted):
     torch.testing.assert_close(got.flatten(), want.flatten(), atol=1e-4, rtol=0)
 `
 

@@ -18,6 +18,9 @@ var Format = sampler.Format{File: File, Describe: describe, Open: func(g *sample
 	if recipe.Teacher == nil {
 		return nil, nil
 	}
+	if t := recipe.Teacher; !(t.Trust >= 0 && t.Trust <= 1 && t.Temperature > 0) {
+		return nil, fmt.Errorf("the adapter trusts it by %v at the temperature %v, which cannot be", t.Trust, t.Temperature)
+	}
 	return open(*recipe.Teacher, content, len(g.Classes), g.Base)
 }}
 
