@@ -28,8 +28,8 @@ func newTrainings(synthetic dataset.Dataset) *trainings {
 	return &trainings{sets: map[string]dataset.Dataset{syntheticImages: synthetic}}
 }
 
-// add plans a training; take is given its result. images is nil for a set that is there already, and for the
-// real images.
+// add plans a training, whose result is passed to take. images is nil if t.Set names the real images or a set that was
+// added before.
 func (b *trainings) add(t evaluate.Training, images dataset.Dataset, take func(*evaluate.Result)) {
 	if images != nil {
 		b.sets[t.Set] = images
@@ -43,8 +43,8 @@ func (b *trainings) addScore(t evaluate.Training, images dataset.Dataset, to **f
 	b.add(t, images, func(r *evaluate.Result) { *to = &r.Accuracy })
 }
 
-// train has the workers carry the trainings out. in holds the settings and the real images, and
-// steps is how many steps are forecast.
+// train has the workers carry out the trainings of b. The argument in holds the settings and the real images; steps is
+// the forecast number of steps, for the progress bar.
 func (d *dispatcher) train(ctx context.Context, in evaluate.Inputs, b *trainings, steps int) error {
 	if len(b.list) == 0 {
 		return nil
@@ -117,7 +117,7 @@ type trainingProgress struct {
 	obs watch.Observer
 
 	mu          sync.Mutex
-	steps       []int // of each training
+	steps       []int // done so far, by training
 	done, total int
 }
 
@@ -126,7 +126,7 @@ func (t *trainingProgress) advance(training, step, of int) {
 	defer t.mu.Unlock()
 	t.done += step - t.steps[training]
 	t.steps[training] = step
-	if len(t.steps) == 1 { // it knows better than the forecast
+	if len(t.steps) == 1 { // a single training's own total is better than the forecast
 		t.total = of
 	}
 	t.report()
@@ -144,7 +144,7 @@ func (t *trainingProgress) report() {
 	t.obs.Progress(watch.Progress{Stage: "classifier", Done: t.done, Total: t.total, Unit: "steps"})
 }
 
-// fleetPool makes a classifier.Pool or a phase.Pool of a run's workers.
+// fleetPool adapts a run's workers to classifier.Pool and phase.Pool.
 type fleetPool struct {
 	workers fleet.Measured
 	phase   string

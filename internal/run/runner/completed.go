@@ -30,9 +30,9 @@ func completed(
 	return report, ErrComplete
 }
 
-// checkSameInputs refuses to show a report for another base, other images or other features than its own.
-// The config's hash does not tell them apart, since they may have moved. The images are opened only if
-// the config names another place than it did.
+// checkSameInputs refuses to show a complete run's report if the config now names another base, other images or other
+// features. The config's hash leaves their paths out, since files may move. The images are opened only if their path
+// has changed.
 func checkSameInputs(
 	resolved *runplan.Plan, opts RunOptions, exec executor, folder *rundir.Folder, report *results.Report,
 ) error {

@@ -13,15 +13,16 @@ import (
 	"github.com/dploda/dploda/internal/phase/parts"
 )
 
-// devices is share/devices-STAGE.json, of a stage that was computed on other kinds of device than the
-// run began on. The statement has those of the private phases.
+// devices is the content of share/devices-STAGE.json. A stage writes that file only if it was computed on other device
+// types than the run began on. The privacy statement lists the device types of the private phases.
 type devices struct {
 	Format   int                       `json:"format"`
 	Sample   map[string]map[string]int `json:"sample"` // images, by set and kind
 	Evaluate []string                  `json:"evaluate"`
 }
 
-// recordDevices changes the file of the stage under way, unless that took the run's own kind alone.
+// recordDevices applies change to the current stage's devices file. It writes nothing if kinds is just the run's own
+// device type.
 func (d *dispatcher) recordDevices(kinds []string, change func(*devices)) error {
 	if len(kinds) == 0 || len(kinds) == 1 && slices.Equal(kinds, d.workers.home) {
 		return nil
@@ -35,13 +36,13 @@ func (d *dispatcher) recordDevices(kinds []string, change func(*devices)) error 
 	return d.folder.WriteJSON(file, record)
 }
 
-// recordSampling records on which kinds a complete set was drawn.
+// recordSampling records which device types drew a complete set of images.
 func (d *dispatcher) recordSampling(what string, set *parts.Images) error {
 	drawn := set.Kinds()
 	return d.recordDevices(slices.Sorted(maps.Keys(drawn)), func(record *devices) { record.Sample[what] = drawn })
 }
 
-// evaluators are workers whose kinds are recorded with an evaluation's partial results.
+// evaluators wraps the workers of an evaluation, and stores their device types with its partial results.
 type evaluators struct {
 	fleet.Measured
 	stage *dispatcher

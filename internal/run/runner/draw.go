@@ -19,7 +19,7 @@ import (
 	"github.com/dploda/dploda/model/diffusion"
 )
 
-// imageOrder asks for the first images of a model.
+// imageOrder asks for a model's images with the indices 0 to images-1.
 type imageOrder struct {
 	model  *model
 	images int
@@ -30,9 +30,9 @@ type imageOrder struct {
 	finishing func() bool
 }
 
-// draw has the workers draw what the stage's partial results lack of an order. resumed reports whether
-// those had any. All images are black if the network diverged so far that some cannot be drawn: the
-// budget is spent, and the report is to say why there is nothing to see.
+// draw has the workers draw those images of an order that the stage's partial results lack. resumed reports whether
+// some had been drawn before. If the network has diverged so far that it predicts NaN, all images are black and there
+// is no error: the budget is spent, and the report should say why there is nothing to see.
 func (d *dispatcher) draw(ctx context.Context, o imageOrder) (_ dataset.Dataset, resumed bool, _ error) {
 	d.obs.Stage("sample " + o.title)
 	m, size := o.model, o.model.Base.Codec().Size()
@@ -81,8 +81,8 @@ func (d *dispatcher) draw(ctx context.Context, o imageOrder) (_ dataset.Dataset,
 // errFinish interrupts a sampling that is to end early.
 var errFinish = errors.New("the sampling is to end early")
 
-// complete has the workers draw what a set lacks. Once finishing is true, it cuts the set to what it
-// has, but leaves each class enough for the report.
+// complete has the workers draw the images that a set lacks. Once finishing returns true, it cuts the set to the images
+// drawn so far, but still draws enough of each class for the report's grid.
 func (d *dispatcher) complete(
 	ctx context.Context, g *sampler.Generator, set *parts.Images, parameters []byte, finishing func() bool,
 ) error {
@@ -115,17 +115,17 @@ type drawing struct {
 	done      int
 }
 
-// mostPartImages bounds a processor's part of single images.
+// mostPartImages is the most images in one part for a CPU worker, where images are drawn independently of each other.
 const mostPartImages = 256
 
 // gpuStreams is the number of streams of a GPU, however many threads fill them.
 const gpuStreams = 2
 
-// sizes returns those of the parts for a worker of some device type.
+// sizes returns the sizes of the parts for a worker of the given device type.
 func (d *drawing) sizes(kind string) parts.Sizes {
 	known, _ := choice.Lanes(kind)
 	lanes, most := cmp.Or(known, d.workers.lanes), wire.MaxPiece/4/(d.set.Size+4*d.set.LabelSize)
-	if choice.GPU(kind) { // a cluster's worker may have many, so its parts grow until they take long enough
+	if choice.GPU(kind) { // a cluster's worker may have many GPUs, so its parts grow until they take long enough
 		return d.set.Sizes(lanes, gpuStreams*max(1, d.workers.cards), most).Fitting()
 	}
 	if d.set.CohortSize() == 1 {
@@ -179,7 +179,7 @@ func (d *drawing) drawMissing(ctx context.Context, workers fleet.Measured) (fail
 	return failed
 }
 
-// store keeps and reports a worker's answer.
+// store saves the images that a worker has drawn, and reports the progress.
 func (d *drawing) store(ctx context.Context, s parts.Span, kind string, result []byte) error {
 	n := len(d.set.Indices(s))
 	if len(result) == 0 {
@@ -193,7 +193,7 @@ func (d *drawing) store(ctx context.Context, s parts.Span, kind string, result [
 		return err
 	}
 	d.done += d.set.Count([]parts.Span{s})
-	if d.trial { // its progress would pass for that of the run's images
+	if d.trial { // a trial's progress would be mistaken for the progress of the run's images
 		return nil
 	}
 	p := watch.Progress{Stage: "sample", Done: d.done, Total: d.set.Len(), Unit: "images"}

@@ -12,7 +12,8 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-// The marks of the two parts of evaluateStage, and what the first leaves for the report.
+// The marks of evaluateStage's two parts, training and scoring, and the file in which the training leaves its result
+// for the report.
 const (
 	stageClassifier = "classifier"
 	stageScore      = "score"
@@ -21,12 +22,13 @@ const (
 
 // evaluation is what a run knows of the models that have learned from its synthetic images.
 type evaluation struct {
-	classifier *results.Classifier // that was scored; nil if there is none
+	classifier *results.Classifier // the one that was scored; nil if there is none
 }
 
-// evaluateStage trains models on the synthetic images, and counts with noise how they do on the held-out
-// units. A run with attributes or regions keeps its probe or segmenter even without such units, so that the
-// owner can test it. s is nil in a run that has trained its classifier on the private images.
+// evaluateStage trains models on the synthetic images, and calls score to count, with noise, how they do on the
+// held-out units. A run with attributes or regions trains its label probe or segmenter even if it holds no units out,
+// so that the owner can test that model. s is nil in a direct run, which has trained its classifier on the private
+// images.
 func evaluateStage(
 	ctx context.Context, w workspace, workers *workerPool, s *samples, public publicImages,
 	score func(ctx context.Context, models []byte) error,
@@ -102,7 +104,7 @@ func (public publicImages) inputs(run *phase.Run) evaluate.Inputs {
 	return evaluate.Inputs{Run: run, Real: public.train, Test: public.test}
 }
 
-// scoredModels reads the parameters of the score.
+// scoredModels reads the models to be scored from share/, and encodes them as the score phase's parameters.
 func scoredModels(w workspace) (_ []byte, err error) {
 	read := func(wanted bool, name string) (file []byte) {
 		if wanted && err == nil {

@@ -109,7 +109,7 @@ func (s *privateSteps) take(ctx context.Context, stage string, given phase.Coord
 // open starts the workers and opens the ledger, the first time that it is called.
 func (s *privateSteps) open(ctx context.Context) (*coordinator.Coordinator, error) {
 	if s.opened == nil {
-		var provide fleetProvider // without images, released steps are only replayed
+		var provide fleetProvider // stays nil without images: then the released steps are only replayed
 		if s.data != nil {
 			workers, err := s.workers.start(ctx)
 			if err != nil {
@@ -147,7 +147,7 @@ func (s *privateSteps) newPhases(stage string, given phase.Coordinator) (phases 
 	return phases, learners, err
 }
 
-// countUnits returns how many units the fit, or else the score, samples from.
+// countUnits returns the number of held-out units if score is true, and else the number of training units.
 func (s *privateSteps) countUnits(score bool) int {
 	switch {
 	case s.data == nil:
@@ -207,10 +207,11 @@ func (s *privateSteps) save(ctx context.Context, learners []phase.Learner) error
 	return nil
 }
 
-// drawnOn returns the device type that the adapter names, for whoever wants the run's own images again.
+// drawnOn returns the device type to record in the adapter, so that `dploda sample` can draw the run's own images
+// again. It returns "" if no single type can be named.
 func (s *privateSteps) drawnOn() string {
 	kinds := s.ledger.computedOn()
-	if len(kinds) != 1 || s.Spec.Sites != nil { // all sites have the same file
+	if len(kinds) != 1 || s.Spec.Sites != nil { // all sites must write the same adapter file
 		return ""
 	}
 	return choice.Named(kinds[0])

@@ -12,8 +12,8 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-// tryFeatures takes the distance of two held-out images from themselves: what cannot be
-// compared is to be known before a run spends its budget.
+// tryFeatures computes the Fréchet distance of two held-out images from themselves, so that unusable features are
+// refused before the run spends its budget.
 func tryFeatures(ctx context.Context, p *prepared) error {
 	if p.features == nil {
 		return nil
@@ -37,8 +37,8 @@ func tryFeatures(ctx context.Context, p *prepared) error {
 	return nil
 }
 
-// frechet compares the synthetic images with real held-out ones, and as many real
-// training images with the same; nil without features.
+// frechet returns the Fréchet distance from the real held-out images of the synthetic images and, for comparison, of as
+// many real training images. It returns nil without evaluate.features.
 func (public publicImages) frechet(ctx context.Context, dev device.Device, synthetic dataset.Dataset) (*results.Frechet, error) {
 	if public.features == nil {
 		return nil, nil

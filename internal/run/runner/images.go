@@ -45,8 +45,8 @@ func newSource(spec *config.RunSpec, opts RunOptions, exec executor) rundata.Sou
 	return rundata.Source{Spec: spec, Folder: opts.Data, Reader: reader}
 }
 
-// cacheDir returns the state folder in which decoded images are kept, or "". A throw-away one would
-// keep them for nobody.
+// cacheDir returns the state folder in which decoded images are cached. It returns "" for drawn images, and for a
+// throw-away state folder, whose cache no later run would read.
 func cacheDir(spec *config.RunSpec, opts RunOptions) string {
 	if opts.throwAwayLedger(spec) || spec.Data.Drawn() {
 		return ""
@@ -73,7 +73,7 @@ func (o RunOptions) stateDir(spec *config.RunSpec) (string, error) {
 	return statedir.Dir(o.State)
 }
 
-// throwAwayLedger reports whether the run has a ledger of its own, whatever site there is.
+// throwAwayLedger reports whether the run keeps a ledger in its own folder instead of using the site's.
 func (o RunOptions) throwAwayLedger(spec *config.RunSpec) bool {
 	return o.TestSeed != nil || o.OwnLedger && spec.Data.Public
 }
@@ -119,7 +119,7 @@ func checkImages(s *session, source rundata.Source, data *rundata.Data, test dat
 	return checkNewImages(s.Plan, s.opts, source, data)
 }
 
-// checkNewImages makes the check before the first charge. A run that has begun goes on without it.
+// checkNewImages makes the check before the first charge (docs/planning.md). It skips a run that has begun.
 func checkNewImages(resolved *runplan.Plan, opts RunOptions, source rundata.Source, data *rundata.Data) error {
 	if resolved.Spec.Data.Drawn() || source.Reader.Begun {
 		return nil
@@ -138,7 +138,7 @@ func checkNewImages(resolved *runplan.Plan, opts RunOptions, source rundata.Sour
 	return nil
 }
 
-// checkCapacity refuses more units than the steps have room for.
+// checkCapacity refuses a data set with more units than a step's integer sum has room for.
 func checkCapacity(resolved *runplan.Plan, opts RunOptions, source rundata.Source, data *rundata.Data) error {
 	warnings, err := source.CheckScored(resolved, data)
 	opts.tellOwner(warnings)
@@ -164,6 +164,6 @@ func (o RunOptions) tellOwner(remarks []string) {
 		return
 	}
 	for _, remark := range remarks {
-		o.Owner(terminal.Harmless(remark)) // names of files are whatever somebody chose
+		o.Owner(terminal.Harmless(remark)) // a file's name may hold control characters
 	}
 }

@@ -43,8 +43,8 @@ func backUpIdentity(p *prepared, state string) error {
 	return keystore.Store{State: state, Sites: p.Spec.Sites}.KeepIdentity(content)
 }
 
-// recallIdentity gives a new run folder the identity of the joint run that the state folder has begun. It returns
-// an fs.ErrNotExist if there is none.
+// recallIdentity restores a joint run's identity from the copy in the state folder, for a new run folder. It returns an
+// fs.ErrNotExist if the state folder has not begun that run.
 func recallIdentity(s *session, id *rundir.Identity) error {
 	state, err := s.opts.stateDir(s.Spec)
 	if err != nil {
@@ -60,7 +60,8 @@ func recallIdentity(s *session, id *rundir.Identity) error {
 	return storeIdentity(s.folder, id)
 }
 
-// joinSites returns the way to the other sites of a joint run, or nil, and a function that hangs up.
+// joinSites returns the connection to the other sites of a joint run, and a function that closes it. The connection is
+// nil in a run of one site.
 func joinSites(s *config.Sites, state string, unattended bool) (_ *sites.Joint, hangUp func()) {
 	if s == nil {
 		return nil, func() {}

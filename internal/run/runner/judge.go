@@ -82,8 +82,9 @@ func forecastSteps(resolved *runplan.Plan) (steps int) {
 	return steps
 }
 
-// failure says what is wrong with synthetic images that show nothing, and returns nil for others. Whether
-// training is to blame shows in the same model without it: a base alone draws nothing if it expects a mixture.
+// failure says what is wrong with synthetic images that show nothing, and returns nil for sound ones. To tell whether
+// training is to blame, it compares them with images from before training. With a mixture these are drawn anew, by the
+// same model with an untrained adapter: the base alone is no fair control if it expects to start from a mixture.
 func (j *judge) failure(ctx context.Context, before dataset.Dataset) (_ *results.Failure, err error) {
 	if results.Inspect(j.synthetic) == "" {
 		return nil, nil
@@ -100,7 +101,7 @@ func (j *judge) failure(ctx context.Context, before dataset.Dataset) (_ *results
 	return j.out.Failure(j.synthetic, before), nil
 }
 
-// planTrainings plans the config's classifiers, but for the one that was scored, and the baselines.
+// planTrainings plans the baselines, and those classifiers of the config that have not been trained for the score.
 func (j *judge) planTrainings(ctx context.Context, before dataset.Dataset) (*trainings, error) {
 	planned := newTrainings(j.synthetic)
 	for _, name := range j.Spec.Evaluate.Classifiers[len(j.report.Classifiers):] {
@@ -116,7 +117,8 @@ func (j *judge) planTrainings(ctx context.Context, before dataset.Dataset) (*tra
 	return planned, nil
 }
 
-// planBaselines plans the rows beside the run's own, each by the first classifier.
+// planBaselines plans the report's rows of comparison: the config's first classifier, trained on untuned, real, public
+// and ablated images.
 func (j *judge) planBaselines(ctx context.Context, before dataset.Dataset, planned *trainings) error {
 	rep, n := j.report, j.out.BaselineImages()
 	planned.addScore(evaluate.Training{Set: "before", First: n, Score: evaluate.ScorePlain}, before, &rep.BaseAccuracy)
@@ -178,7 +180,8 @@ func (j *judge) describe(ctx context.Context, before dataset.Dataset) (err error
 	return nil
 }
 
-// labels gives each label its row: an exact one for images declared public, and else the score's.
+// labels gives each label a row in the report. Its figures are exact for images declared public, and else the noised
+// score's.
 func (j *judge) labels(ctx context.Context) (err error) {
 	rep := j.report
 	if j.Spec.Data.Public && len(j.Attributes) > 0 {

@@ -42,7 +42,7 @@ type ledgerReader interface {
 // admitted is a coordinator whose ledger knows the run.
 type admitted struct {
 	*coordinator.Coordinator
-	hangUp func() // on the other sites
+	hangUp func() // closes the connection to the other sites
 }
 
 func (a *admitted) close() {
@@ -94,7 +94,7 @@ func openCoordinator(
 	}
 	opened := &admitted{c, hangUp}
 	if p.Spec.Sites != nil {
-		err = keystore.Store{State: state, Sites: p.Spec.Sites}.Destroy() // the ledger has the secret now
+		err = keystore.Store{State: state, Sites: p.Spec.Sites}.Destroy() // the ledger has the site's secret now
 	}
 	if err == nil {
 		err = p.folder.MarkDone(rundir.MarkAdmitted)
@@ -106,7 +106,8 @@ func openCoordinator(
 	return opened, nil
 }
 
-// ledgerIdentity returns what the ledger freezes when it admits the run.
+// ledgerIdentity returns the facts about the run that the ledger records at admission, and that cannot change
+// afterwards.
 func ledgerIdentity(p *prepared) (coordinator.RunIdentity, error) {
 	budget, err := privacy.Budget(p.Spec.Privacy.Epsilon, p.Spec.Privacy.Delta, p.testMode)
 	if err != nil {

@@ -126,7 +126,7 @@ func (l *local) encodeImages(ctx context.Context, p *prepared) (*autoencoder.Lat
 	if err != nil {
 		return nil, err
 	}
-	if _, err := admit(ctx, localLedger{p}); err != nil { // a refusal is to come now, not after hours
+	if _, err := admit(ctx, localLedger{p}); err != nil { // so that the ledger refuses now, not after hours of encoding
 		return nil, err
 	}
 	p.obs.Stage("compute the images' latents")
@@ -168,7 +168,7 @@ func (l *local) recorded(id *rundir.Identity) (ledger.RunView, bool) {
 func (l *local) screen(s *session, likenesses func(key []byte) ([]tags.Tag, error)) error {
 	site, err := statedir.Dir(l.opts.State)
 	if err == nil && l.opts.throwAwayLedger(l.spec) && !l.spec.Data.Drawn() {
-		if err := tags.RefusePrivate(site, likenesses); err != nil { // a throw-away ledger knows no image
+		if err := tags.RefusePrivate(site, likenesses); err != nil { // the throw-away ledger cannot know that images are private
 			return err
 		}
 	}
@@ -202,7 +202,8 @@ func (l *local) newIdentity(s *session, data *rundata.Data) (*rundir.Identity, e
 	return id, nil
 }
 
-// kinds refuses a new run whose config names another device type. A run that has begun goes on on what there is.
+// kinds refuses a new run whose config names another device type than this process has. A run that has begun continues
+// on this process's type.
 func (l *local) kinds(s *session, _ []string, own string) ([]string, error) {
 	named := l.spec.Workers.Kinds
 	fits := len(named) == 0 || len(named) == 1 && choice.Successor(named[0]) == own

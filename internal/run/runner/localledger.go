@@ -44,8 +44,8 @@ func (l localLedger) openStore(ctx context.Context, o coordinator.Options) (*coo
 	return c, nil
 }
 
-// checkRollback refuses a ledger that has fewer charges than the run has told of: the state folder
-// was replaced by an older copy.
+// checkRollback refuses a ledger that has fewer charges than the run's metrics.jsonl reports, which means that the
+// state folder was replaced by an older copy.
 func checkRollback(folder *rundir.Folder, run ledger.RunView, state string) error {
 	var last metrics.Line
 	if err := folder.LastMetrics(&last); err != nil {
@@ -61,7 +61,7 @@ func checkRollback(folder *rundir.Folder, run ledger.RunView, state string) erro
 	return nil
 }
 
-// keep copies the ledger into the run folder, since another run may have the state folder next.
+// keep copies the ledger into the run folder, since another run may lock the state folder next.
 func (l localLedger) keep(c *coordinator.Coordinator) error {
 	return l.folder.WriteFile(filepath.Join("private", privacy.LedgerFile), c.Export())
 }

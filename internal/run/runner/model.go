@@ -97,7 +97,8 @@ func (m *model) ablated(untrained bool, files ...string) (_ *model, err error) {
 	return m.from.newModel(a, m.recipe, kept)
 }
 
-// newRecipe returns how the run samples, before the phases have added to it; nil where it does not.
+// newRecipe returns the run's sampling recipe, to which the phases then add their files. It returns nil for a run that
+// makes no images.
 func (s modelSource) newRecipe() *results.Recipe {
 	if s.Generative == nil {
 		return nil
@@ -119,12 +120,12 @@ func (s modelSource) newRecipe() *results.Recipe {
 	}
 }
 
-// parameters returns what workers draw the model's images from.
+// parameters encodes the model for the workers that draw its images.
 func (m *model) parameters() ([]byte, error) {
 	return tasks.EncodeSampling(m.Generator, m.recipe, m.files, nil)
 }
 
-// collect makes a data set of the model's first n images, which each adds in order.
+// collect makes a data set of the model's first n images. The function each must pass them to add in order.
 func (m *model) collect(n int, each func(add func(image []uint8) error) error) (dataset.Dataset, error) {
 	labels := make([]uint16, n)
 	for i := range labels {

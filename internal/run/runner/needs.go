@@ -15,8 +15,8 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-// This file decides whether a run needs its private images. Only a private step does: the model, the
-// synthetic images and the statement follow from released values.
+// This file decides whether a run needs its private images. Only private steps read them: the model, the synthetic
+// images and the statement follow from released values.
 
 var (
 	// ErrImagesNeeded is in the chain of an error that ends a run at its score, for lack of its images.
@@ -34,9 +34,9 @@ const (
 	needNever
 )
 
-// needOfImages asks the stages' marks and the ledger. id is nil if the run folder has none.
+// needOfImages decides by the stages' marks and the ledger. id is nil if the run folder has no identity.
 func needOfImages(s *session, id *rundir.Identity) need {
-	if s.Spec.Data.Public { // the report compares with them
+	if s.Spec.Data.Public { // the report compares with the real images
 		return needNow
 	}
 	fitted := s.folder.Done(rundir.StageFit)
@@ -55,7 +55,8 @@ func needOfImages(s *session, id *rundir.Identity) need {
 	return needNow
 }
 
-// adviseClosing adds to an error about the images how to get what the run has paid for without them.
+// adviseClosing adds advice to an error about the images: closing the run yields a model of the steps that were
+// released, and needs no image.
 func adviseClosing(err error, s *session, id *rundir.Identity) error {
 	run, _ := s.exec.intake.recorded(id)
 	if s.Spec.Data.Public || !slices.ContainsFunc(run.Phases, released) {

@@ -10,8 +10,8 @@ import (
 	"github.com/dploda/dploda/internal/run/runner/tasks"
 )
 
-// postProcess returns the file of a fit that has a phase.PostProcess. The workers compute it, as a stage of its own,
-// so that the other coordinators adopt the leader's file.
+// postProcess returns the file of a fit that has a phase.PostProcess. The workers compute it, as a stage of its own, so
+// that the other coordinators adopt the leader's file.
 func (s *privateSteps) postProcess(ctx context.Context, fit *phase.Fit) ([]byte, error) {
 	name := fit.Mechanism.Phase
 	title := "post-process the " + name

@@ -25,7 +25,7 @@ type prepared struct {
 	*session
 	source   rundata.Source
 	data     *rundata.Data     // nil in a run that goes on without its images
-	lacking  error             // why it does so although its score needs them
+	lacking  error             // why data is nil, if the score will still need the images
 	test     dataset.Dataset   // nil unless the images are declared public
 	features *features.Network // nil without evaluate.features
 	roster   *ledger.Roster    // nil in a run of one site
@@ -74,7 +74,7 @@ func prepareStage(ctx context.Context, s *session) (*prepared, error) {
 func (p *prepared) identify(need need) (err error) {
 	if need == needNever {
 		p.obs.Note("the run's private steps are over, so it reads no image")
-		if p.identity == nil { // as on a coordinator that has joined since
+		if p.identity == nil { // for example on a coordinator that joined after the private steps
 			p.identity, err = p.exec.intake.newIdentity(p.session, nil)
 		}
 		return err
@@ -97,7 +97,7 @@ func (p *prepared) identify(need need) (err error) {
 	return nil
 }
 
-// openImages reads the folder, and keeps the images that the run began with.
+// openImages reads the data folder, and leaves out the images that were added since the run began.
 func (p *prepared) openImages() error {
 	p.obs.Stage("read the images")
 	data, test, err := readImages(p.session, p.source)
@@ -139,8 +139,8 @@ func (p *prepared) public() publicImages {
 // allImages returns every set that the run reads.
 func (p *prepared) allImages() []dataset.Dataset { return withTest(p.data, p.test) }
 
-// withTest adds the public test images to a run's sets. They are scored without noise, and so must not
-// be private either.
+// withTest returns a run's sets of images and the public test images. These are scored without noise, so they too must
+// be checked against the images that the ledger knows as private.
 func withTest(data *rundata.Data, test dataset.Dataset) []dataset.Dataset {
 	if test == nil || data.Scored != nil {
 		return data.Sets()
@@ -148,7 +148,7 @@ func withTest(data *rundata.Data, test dataset.Dataset) []dataset.Dataset {
 	return append(data.Sets(), test)
 }
 
-// checkStart refuses to spend the budget on a sampling that would end at once, or fill the disk.
+// checkStart refuses to spend the budget if the sampling would then end at once (--finish) or fill the disk.
 func checkStart(s *session) error {
 	if s.opts.Finish != nil && s.opts.Finish() && !s.folder.Done(rundir.StageFit) {
 		if err := checkClosed(s); err != nil {
@@ -164,7 +164,7 @@ func checkStart(s *session) error {
 	return nil
 }
 
-// checkClosed refuses --finish for a run that may still take private steps: only closing it ends them for good.
+// checkClosed refuses --finish for a run that may still take private steps, and names the command that closes the run.
 func checkClosed(s *session) error {
 	id, _ := rundir.ReadIdentity(s.opts.Out)
 	run, known := s.exec.intake.recorded(&id)
@@ -216,12 +216,13 @@ func chooseDevices(s *session, id *rundir.Identity) (device.Device, []string, er
 	return dev, kinds, err
 }
 
-// homeKinds returns the device types that a run belongs on: those that its config names, or else the
-// one that it began on. There is none if its identity does not say.
+// homeKinds returns the device types that a run belongs on: those in workers.kinds, or else the type that it began on.
+// The result is empty if the identity records no type.
 func homeKinds(spec *config.RunSpec, id *rundir.Identity) []string {
 	if named := spec.Workers.Kinds; len(named) > 0 {
 		return slices.Sorted(slices.Values(named))
 	}
-	// Only a config can say how fast several types are. The last one is a GPU's, if any is.
+	// Several types need the speeds that only a config gives, so take one. The list is sorted, and a GPU's type sorts
+	// last.
 	return id.Kinds[max(0, len(id.Kinds)-1):]
 }

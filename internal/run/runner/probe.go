@@ -20,14 +20,15 @@ import (
 // probeExamples is the number of random public images of a probe's step.
 const probeExamples = 16
 
-// probe takes two noiseless steps on public random images, on the device and
-// through the very task that the workers run. Every trainable tensor must get
-// a gradient by the second step (an up-projection starts at zero, and only
-// then does its down-projection get one), and no frozen one may change: the
-// first step, taken again from where it began, must give the same integers. It
-// catches adapters that would never train, and a device that keeps a trace of
-// the steps before. It takes the memory of a worker of this process, so that a device
-// without room for one refuses the run before the ledger knows it.
+// probe takes two noiseless steps on public random images, with the same task that the workers run. It catches adapters
+// that would never train, and a device that keeps state from one step to the next:
+//
+//   - Every trainable tensor must get a gradient by the second step. (An up-projection starts at zero, so its
+//     down-projection has no gradient in the first.)
+//   - The first step, taken again from the same weights, must give the same integers.
+//
+// It allocates as much memory as a worker of this process, so that a device without room is found before the ledger
+// admits the run.
 func probe(ctx context.Context, r *runplan.Plan, dev device.Device, threads int) error {
 	if err := denoise.CheckAssumed(ctx, r.Base, dev, threads); err != nil {
 		return err
@@ -113,8 +114,8 @@ func checkProbe(list *device.OpList, first, second []int32, dev device.Device) e
 	return nil
 }
 
-// tryAutoencoder takes public images to their latents and one of these back, so that an autoencoder
-// that fails, or a device without room for it, is known before the budget is spent.
+// tryAutoencoder encodes public images and decodes one of the latents, so that a damaged autoencoder, or a device
+// without room for it, is found before the budget is spent.
 func tryAutoencoder(
 	ctx context.Context, r *runplan.Plan, dev device.Device, public dataset.Dataset,
 ) (*autoencoder.Latents, error) {

@@ -22,7 +22,7 @@ type watcher struct {
 	spent       func(ledger.View) // RunOptions.Spent
 	metrics     *rundir.Metrics
 	events      *tfevents.File
-	eventsLate  bool // they lack a step, and are completed by the next opening
+	eventsLate  bool // the events file lacks a step; metrics.OpenEvents adds it next time
 	learner     *dpsgd.Learner
 	coordinator *coordinator.Coordinator
 	spending    *spending
@@ -31,7 +31,7 @@ type watcher struct {
 	from        int          // the phase's step at which this process began to watch it
 	seen        metrics.Line // of the last step that was observed
 	note        string
-	idle        bool // it waited for workers
+	idle        bool // the last progress said that too few workers were ready
 	endPhase    func()
 	err         error
 }
@@ -83,9 +83,9 @@ func (w *watcher) begin(p coordinator.Progress) {
 	}
 }
 
-// clock stops the phase's time and rate while too few workers are ready: those to come read
-// all private images first, in a time that tells how many there are. A replica that follows
-// does not see that, and begins with the first step that it hears of.
+// clock stops the phase's time and rate while too few workers are ready. A new worker first reads all private images,
+// and the time that takes would reveal their number. A follower cannot see the workers, so its clock starts with the
+// first step that it hears of.
 func (w *watcher) clock(p coordinator.Progress) {
 	switch idle := p.Idle || p.Workers == 0 && p.Step == w.from; {
 	case idle:
@@ -117,7 +117,7 @@ func (w *watcher) epsilon() (*float64, error) {
 	return w.epsilonOf(view)
 }
 
-// epsilonOf returns what a run was charged by this view of it.
+// epsilonOf returns the ε of the charges in view; nil in test mode.
 func (w *watcher) epsilonOf(view ledger.RunView) (*float64, error) {
 	if w.testMode {
 		return nil, nil
@@ -132,9 +132,8 @@ func (w *watcher) epsilonOf(view ledger.RunView) (*float64, error) {
 	return &epsilon, err
 }
 
-// record writes the lines of metrics.jsonl that are due: of every step up to so many of a
-// phase that none tells of yet, be it that a process was killed before it wrote them or that
-// other replicas took them.
+// record appends a line to metrics.jsonl for each step that lacks one, up to the step committed of the given phase.
+// Lines are missing if the process was killed before it wrote them, or if another replica led those steps.
 func (w *watcher) record(phase string, committed int) {
 	view, ok := w.coordinator.Ledger().Run(w.id)
 	if !ok {
@@ -157,7 +156,7 @@ func (w *watcher) record(phase string, committed int) {
 			if stats := w.learner.StatsAt(step); i == w.TrainerIndex && stats != nil {
 				line.Stats = *stats
 			}
-			err := w.metrics.Append(before+uint64(step), line) // for want of room: it keeps the line, and Close tells
+			err := w.metrics.Append(before+uint64(step), line) // on a full disk Append keeps the line for later, and Close reports the error
 			if w.eventsLate = w.eventsLate || err != nil; !w.eventsLate {
 				w.eventsLate = w.events.Append(metrics.Numbered{Step: before + uint64(step), Line: line}.Event()) != nil
 			}
@@ -168,8 +167,8 @@ func (w *watcher) record(phase string, committed int) {
 	}
 }
 
-// missed returns the line of a step that this process did not observe, as far as ledger and history
-// tell; false if they tell nothing of it.
+// missed rebuilds the line of a step that this process did not observe, from the ledger and the learner's history. ok
+// is false if the history lacks the step.
 func (w *watcher) missed(view ledger.RunView, phase, step, charges int) (line metrics.Line, ok bool) {
 	line.Phase, line.PhaseStep, line.Charges = w.Mechanisms[phase].Phase, step, charges
 	if phase == w.TrainerIndex && w.Network != nil && w.learner.StatsAt(step) == nil {

@@ -21,8 +21,8 @@ import (
 
 // This file finds the remedies that cost no ε, for a run that is refused.
 
-// postProcessing returns the commands that give a config's results from the run in a folder. ok
-// reports that their configs differ in nothing else.
+// postProcessing returns the `dploda sample` and `dploda retrain` commands that produce spec's results from the run in
+// a folder. ok reports that the two configs differ only in what those commands can change.
 func postProcessing(folder string, spec *config.RunSpec) (commands []string, ok bool) {
 	then, err := config.ReadRun(filepath.Join(folder, "config.yaml"))
 	if err != nil {
@@ -41,7 +41,7 @@ func postProcessing(folder string, spec *config.RunSpec) (commands []string, ok 
 	return commands, then.Hash() == spec.Hash()
 }
 
-// adopt gives a setting a value and, if that changes it, returns the flag that does the same.
+// adopt sets *setting to value. If that is a change, it returns the command-line flag for it, such as " --n 500".
 func adopt[T comparable](flag string, setting *T, value T) string {
 	if *setting == value {
 		return ""
@@ -50,7 +50,8 @@ func adopt[T comparable](flag string, setting *T, value T) string {
 	return fmt.Sprintf(" --%s %v", flag, value)
 }
 
-// reuse says how to get from the run in a folder what the commands of postProcessing give.
+// reuse returns the advice to run the commands from postProcessing on the run in a folder, after resuming that run if
+// it is unfinished.
 func reuse(folder string, commands []string) string {
 	steps := commands
 	if !disk.Exists(folder, "stages", rundir.StageReport) {
@@ -62,7 +63,7 @@ func reuse(folder string, commands []string) string {
 	return fmt.Sprintf("the run in %s has the same training, so no more ε is needed: %s", folder, strings.Join(steps, ", then "))
 }
 
-// remedyForOtherConfig rewords the refusal of a run's folder, if the config changes only what comes after training.
+// remedyForOtherConfig rewords rundir.ErrOtherConfig if the new config changes only what comes after training.
 func remedyForOtherConfig(err error, folder string, spec *config.RunSpec) error {
 	if !errors.Is(err, rundir.ErrOtherConfig) {
 		return err
@@ -73,13 +74,14 @@ func remedyForOtherConfig(err error, folder string, spec *config.RunSpec) error 
 	return err
 }
 
-// remedyForBudget rewords a refusal by the budget, if an earlier run may make this one needless.
+// remedyForBudget rewords ledger.ErrBudget if an earlier run has the same training, or is an unfinished run of the same
+// config.
 func remedyForBudget(err error, p *prepared, state string) error {
 	if !errors.Is(err, ledger.ErrBudget) || p.data == nil {
 		return err
 	}
 	view, parent := admission.SiteLedger(state), filepath.Dir(filepath.Clean(p.opts.Out))
-	neighbours, _ := os.ReadDir(parent) // without them, the ledger alone is asked
+	neighbours, _ := os.ReadDir(parent) // if that fails, only the ledger is searched
 	for _, neighbour := range neighbours {
 		folder := filepath.Join(parent, neighbour.Name())
 		id, _ := rundir.ReadIdentity(folder)

@@ -27,8 +27,8 @@ import (
 	"github.com/dploda/dploda/model/pretrained"
 )
 
-// replicated is the executor of one coordinator of a cluster. The leader carries out what is done once, and
-// the others adopt its files.
+// replicated is the executor of one coordinator of a cluster. The leader carries each stage out, and the other
+// coordinators copy its files.
 type replicated struct {
 	replica crew.Replica
 	spec    *config.RunSpec
@@ -60,7 +60,7 @@ func (r *replicated) once(ctx context.Context, folder *rundir.Folder, stage stri
 		return do(ctx, partial)
 	})
 	if err == nil {
-		_ = here.Keep(func(checkpoint.Ref) bool { return false }) // what stays is swept after the job
+		_ = here.Keep(func(checkpoint.Ref) bool { return false }) // if this fails, the files are removed after the job
 	}
 	return err
 }
@@ -80,14 +80,14 @@ func (r *replicated) profile() profile {
 		storedConfig:  r.spec,
 		workerThreads: cmp.Or(r.spec.Workers.Threads, runtime.NumCPU()), // a worker has a machine to itself
 		probeThreads:  1,
-		imageCopies:   2, // the stage's archive is one
+		imageCopies:   2, // the stage's archive is the second copy
 		beginAnew:     "begin a new run with 'dploda submit --again'",
 		unattended:    true,
 	}
 }
 
-// hire describes the run to the cluster's workers. The description names no path or core of this
-// machine that they depend on, so they stay ready when another coordinator leads.
+// hire describes the run to the cluster's workers. Nothing that they depend on differs between coordinators, such as a
+// path or a number of cores, so they stay ready when the leader changes.
 func (r *replicated) hire(_ context.Context, p *prepared, _ context.CancelCauseFunc) (*crew.Crew, error) {
 	job, err := newJob(p, p.Spec)
 	if err != nil {
@@ -118,7 +118,7 @@ func (r *replicated) requireProof(p *prepared, job crew.Job) error {
 // shareSampling lets the cluster's sampling-only workers draw the run's synthetic images.
 func (r *replicated) shareSampling(p *prepared) error {
 	sharer, ok := r.replica.(crew.Sharer)
-	inFolder := !pretrained.IsBuiltin(p.Spec.Base) && p.opts.Base == p.Spec.Base // the run began before its cluster
+	inFolder := !pretrained.IsBuiltin(p.Spec.Base) && p.opts.Base == p.Spec.Base // a run that was carried into the cluster names a local folder
 	if !ok || p.Generative == nil || inFolder {
 		return nil
 	}
@@ -204,8 +204,8 @@ func (r *replicated) kinds(_ *session, home []string, own string) ([]string, err
 
 func (r *replicated) term() uint64 { return r.replica.Store().Node().Term() }
 
-// tally returns the most workers that this coordinator has led at once. It counts no resumption: a
-// coordinator also takes a job up again when nothing has failed.
+// tally returns the most workers that this coordinator has led at once, and 0 resumptions: a coordinator also takes a
+// job up again when nothing has failed.
 func (r *replicated) tally(w workspace, ready int) (workers, resumed int, _ error) {
 	most, err := metrics.MostWorkers(w.folder.Path(rundir.MetricsFile))
 	return max(most, ready, 1), 0, err

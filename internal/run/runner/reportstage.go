@@ -95,7 +95,8 @@ func writeReport(ctx context.Context, w workspace, d *dispatcher, in reportInput
 	return rep, err
 }
 
-// writeCard makes share/ a pipeline of diffusers, and writes the card of that and of the synthetic images.
+// writeCard makes share/ a diffusers pipeline, and writes the card that describes the pipeline and the synthetic
+// images.
 func writeCard(w workspace, m *model, rep *results.Report) error {
 	pipeline, err := sampling.AddPipeline(w.folder.Share(), m.Generator, &m.recipe)
 	if err != nil {

@@ -51,25 +51,26 @@ var ErrComplete = errors.New("the run is complete")
 // RunOptions are what a run takes besides its config.
 type RunOptions struct {
 	Out        string  // the run folder
-	State      string  // the site's state folder; "" is $XDG_STATE_HOME/dploda, for the demo a throw-away one
-	Data       string  // takes the place of the config's folder
-	ExportData string  // where to write the drawn sets
-	Base       string  // where the base lies that the config names; "" where it says
-	TestSeed   *uint64 // reproducible, public data only, not private
+	State      string  // the site's state folder; "" means $XDG_STATE_HOME/dploda, or a throw-away folder for the demo
+	Data       string  // overrides the config's data.folder
+	ExportData string  // a folder for a copy of the procedurally drawn data sets
+	Base       string  // the folder of the config's base; "" means the config's own path
+	TestSeed   *uint64 // makes the noise reproducible and so not private; for public data only
 	Demo       bool
 	// OwnLedger gives a run on images declared public a throw-away ledger, as test mode does.
 	OwnLedger bool
 	LogJSON   bool // run.log holds JSON, an object a line
 	// Replica is set where this process is one coordinator of several.
 	Replica crew.Replica
-	// Owner is told what only the owner of private images may read: it must reach no
-	// log and no saved output. Nil: nobody is told.
+	// Owner, unless nil, receives remarks that only the owner of the private images may read. They must reach no log
+	// and no saved output.
 	Owner func(text string)
-	// Read is told how many of the files with images have been read. It is for their owner's
-	// terminal, too: times and counts tell of private images.
+	// Read, unless nil, is told how many image files have been read. It too is for the owner's terminal only: counts
+	// and times reveal something about the private images.
 	Read func(done, of int)
-	// Drawn is shown synthetic images as they come from the workers, and Spent the ledger as it
-	// is when a run goes on after its private steps, and after each of them. Neither is called by two goroutines at once.
+	// Drawn, unless nil, is shown synthetic images as they come from the workers. Spent, unless nil, is shown the
+	// ledger after each private step, and once when a run resumes after its fit. Neither is called by two goroutines at
+	// once.
 	Drawn func(some dataset.Dataset)
 	Spent func(ledger.View)
 	// Finish, once it is true, ends the sampling stage with the images that it has. It may be nil.
@@ -236,7 +237,7 @@ func runHash(spec *config.RunSpec, testSeed *uint64) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// removeNoise leaves one grid unit: no mechanism has less.
+// removeNoise sets each mechanism's noise to one unit of the integer grid, the least that a mechanism may have.
 func removeNoise(mechanisms []plan.Mechanism) {
 	for i := range mechanisms {
 		mechanisms[i].SigmaInt = 1

@@ -59,7 +59,7 @@ func sampleStage(ctx context.Context, w workspace, workers *workerPool, m *model
 		if err != nil {
 			return err
 		}
-		if !resumed { // else its time is not that of all images
+		if !resumed { // a resumed stage's time would cover only some of the images
 			stopClock()
 		}
 		s.inMemory = drawn
@@ -116,7 +116,7 @@ func pngEncoders(ctx context.Context, pool *workerPool) images.Remote {
 		return images.Remote{}
 	}
 	return images.Remote{Workers: len(workers.Workers()), Encode: func(pixels []uint8) ([]byte, error) {
-		ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // the files need no worker
+		ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // after that this process encodes the files itself
 		defer cancel()
 		result, err := workers.Do(ctx, fleet.Piece{Phase: tasks.PhaseSample, Body: slices.Concat(tasks.PNGPiece, pixels)})
 		if result.SamplingOnly {
@@ -152,8 +152,8 @@ func (s *samples) read(ctx context.Context, d *dispatcher) (dataset.Dataset, err
 	return read, nil
 }
 
-// checkDisk refuses to draw images that there is no room for: as parts, and as so many copies of their
-// files. stored is what the parts take already.
+// checkDisk refuses to draw images that the disk has no room for. They are stored once as raw parts, and copies times
+// as files. stored is the number of bytes that the parts take already.
 func checkDisk(resolved *runplan.Plan, folder *rundir.Folder, copies, stored uint64) error {
 	n := resolved.SyntheticImages()
 	need := uint64(n) * (copies*uint64(resolved.ImageBytes()) + uint64(resolved.Base.Codec().Size()))
@@ -166,8 +166,8 @@ func checkDisk(resolved *runplan.Plan, folder *rundir.Folder, copies, stored uin
 		terminal.Count(n, "image"), need>>20, free>>20, folder.Path(), syscall.ENOSPC)
 }
 
-// earlyEndFile tells the later stages, on any coordinator, where a sampling was ended. The config stays
-// as it is, since the ledger knows the run by it.
+// earlyEndFile tells the later stages, on any coordinator, at how many images a sampling was ended early. The config
+// cannot say so, since the ledger knows the run by the config's hash.
 const earlyEndFile = "share/sampling.json"
 
 type earlyEnd struct {
@@ -175,7 +175,8 @@ type earlyEnd struct {
 	Images int `json:"images"`
 }
 
-// storeEarlyEnd replaces what an attempt that did not finish the stage may have left.
+// storeEarlyEnd writes earlyEndFile if the sampling was ended early. Otherwise it removes the file, which an
+// interrupted attempt may have left.
 func storeEarlyEnd(w workspace, drawn int, asked bool) error {
 	if drawn == w.Spec.Sample.Images && !asked {
 		return os.RemoveAll(w.folder.Path(earlyEndFile))

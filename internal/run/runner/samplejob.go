@@ -31,7 +31,7 @@ import (
 // SampleJob is sampling.Sample or retrain.Run on a cluster. It reads released files alone, and has no
 // run in the ledger.
 type SampleJob struct {
-	Spec    *config.SampleJob // with the base and the encoder of its source
+	Spec    *config.SampleJob // also names the base and the encoder of the run that it samples from
 	Retrain bool
 	Files   sampling.SharedFiles // on this coordinator
 	Out     string               // a run folder, whose share/ gets what the command would write
@@ -77,7 +77,7 @@ type ledSampleJob struct {
 
 func (j *ledSampleJob) lead(ctx context.Context) (err error) {
 	share := j.folder.Share()
-	if err := os.RemoveAll(share); err != nil { // only the replicated parts count
+	if err := os.RemoveAll(share); err != nil { // start from the replicated parts, not from an interrupted attempt's files
 		return err
 	}
 	opts := sampling.JobOptions(j.Spec)
@@ -129,7 +129,8 @@ func (j *ledSampleJob) retrain(ctx context.Context) error {
 	return jsonfile.Write(j.folder.Share(RetrainedReportFile), trained)
 }
 
-// hire describes the job to the workers, the first time. Those that offer the device type compute on it.
+// hire describes the job to the workers, unless it has done so before. Workers that offer the job's device type compute
+// on it.
 func (j *ledSampleJob) hire(job tasks.ReleasedJob, kind string) error {
 	if j.workers.hired != nil {
 		return nil
@@ -157,7 +158,7 @@ func (j *ledSampleJob) drawRemotely(
 		return "", err
 	}
 	files = maps.Clone(files)
-	delete(files, sampler.AdapterFile) // its weights travel by themselves
+	delete(files, sampler.AdapterFile) // EncodeSampling sends the adapter's weights separately
 	options := &tasks.SamplingOptions{Settings: g.Settings, Turn: g.Turn, Where: g.Where, WhereKinds: g.WhereKinds}
 	parameters, err := tasks.EncodeSampling(g, recipe, files, options)
 	if err != nil {

@@ -12,8 +12,9 @@ import (
 
 // This file makes the best of phases that ended short: their charges were used up, or the run was closed.
 
-// finishShort lets the learner of a phase that ended short finish from what was released, and reports
-// whether the model is to include the result. It stops a run whose later phases would spend on a useless one.
+// finishShort lets the learner of a phase that ended short finish from the steps that were released, and reports
+// whether the model is to include the result. It returns an error if the result is useless and later phases would still
+// spend ε on top of it.
 func finishShort(r *runplan.Plan, run ledger.RunView, name string, l phase.Learner) (include bool, _ error) {
 	i := slices.IndexFunc(run.Phases, func(p ledger.PhaseView) bool { return p.Mechanism.Phase == name })
 	own, later := run.Phases[i], run.Phases[i+1:]
@@ -31,7 +32,7 @@ func finishShort(r *runplan.Plan, run ledger.RunView, name string, l phase.Learn
 		usable = f.Finish()
 	}
 	switch {
-	case usable, slices.ContainsFunc(later, released): // they have built on it
+	case usable, slices.ContainsFunc(later, released): // later phases have built on this one
 		return true, nil
 	case !spends:
 		return !phaseOf(r, name).Dispensable, nil
@@ -56,8 +57,8 @@ func phaseOf(r *runplan.Plan, mechanism string) phase.Info {
 	return phase.Info{}
 }
 
-// narrowTo returns the run as the stages after the fit are to see it: without the phases that its model
-// leaves out. Such a run can spend no more, so it has no score either. m may be nil.
+// narrowTo removes from the plan the phases whose files the model lacks, because they ended short (see finishShort).
+// Such a run can spend no more ε, so the score is removed too. m may be nil.
 func narrowTo(w workspace, m *model) workspace {
 	omitted := func(own phase.Phase) bool { return own.About().File != "" && m.files[own.About().File] == nil }
 	if m == nil || !slices.ContainsFunc(w.Phases, omitted) {

@@ -10,12 +10,14 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 )
 
-// knotBits is how many leading bits of a phase's charges the accountant is asked about. The accountant's time grows with
-// the charges, so it is asked after each of the first 128 and then 64 times for each doubling.
+// A knot is a number of charges at which the accountant computes ε: one with at most knotBits significant bits. The
+// accountant's time grows with the charges, so it is asked after each of the first 128, and then 64 times for each
+// doubling.
 const knotBits = 7
 
-// spending follows the ε of a run for its progress and metrics. Between two knots ε is interpolated, which is off by less
-// than the accountant's own lattice. The end of a phase is a knot, and the statement never uses this type.
+// spending follows the ε of a run for its progress and metrics. Between two knots it interpolates, with an error below
+// that of the accountant's own discretisation. The end of a phase is always a knot. The privacy statement never uses
+// this type.
 type spending struct {
 	accountant *account.Meter
 	knots      map[string]float64 // by the events that were composed
@@ -26,7 +28,7 @@ func newSpending(delta float64, adjacency account.Adjacency) (*spending, error) 
 	return &spending{accountant, map[string]float64{}}, err
 }
 
-// epsilon returns what a run was charged by this view of it.
+// epsilon returns the ε of the charges in view.
 func (s *spending) epsilon(view ledger.RunView) (float64, error) {
 	phase := len(view.Phases) - 1
 	for phase > 0 && view.Phases[phase].Charges == 0 {
@@ -65,7 +67,7 @@ func (s *spending) exact(view ledger.RunView) (float64, error) {
 	return worst, nil
 }
 
-// afterCharges is the view of a run at the moment when a phase has so many charges.
+// afterCharges returns the view as it was when the phase with this index had the given number of charges.
 func afterCharges(view ledger.RunView, phase, charges int) ledger.RunView {
 	view.Phases = slices.Clone(view.Phases[:phase+1])
 	view.Phases[phase].Charges = charges

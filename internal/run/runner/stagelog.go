@@ -17,10 +17,10 @@ type stageLog struct {
 	name  string
 	began time.Time
 
-	every  time.Duration // between two reports on a step, at least
+	every  time.Duration // the least time between two reports on a step
 	mu     sync.Mutex    // workers report too, and the Observer takes one call at a time
-	told   time.Time     // when the step began, or was last told of
-	tenths int           // of the step, by then
+	told   time.Time     // when the step began, or was last reported
+	tenths int           // how many tenths of the step were done then
 }
 
 // Stage implements watch.Observer.
@@ -46,10 +46,11 @@ func (s *stageLog) Note(text string) {
 	s.Observer.Note(text)
 }
 
-// encodingEvery is as coarse as the page's updates, so that short steps stay untimed.
+// encodingEvery equals the interval of the live page's updates, so that the reports reveal nothing about the duration
+// of a short step.
 const encodingEvery = 10 * time.Second
 
-// encoded takes the reports of phase.WithProgress, and passes whole tenths on.
+// encoded receives the reports of phase.WithProgress, the share of a step that is done, and shows them in whole tenths.
 func (s *stageLog) encoded(share float64, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

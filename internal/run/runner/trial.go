@@ -11,9 +11,9 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-// tune carries sample.tune out, and replaces it in the adapter's recipe by what it chose. It is part of the
-// sampling stage, so a successor finds the batches among the partial results, and followers get the adapter
-// with the images.
+// tune carries out sample.tune: it draws trial batches, and writes the guidance and noise that it chose into the
+// adapter's recipe. It runs inside the sampling stage, so a new leader finds the batches among the partial results, and
+// followers get the rewritten adapter with the images.
 func tune(ctx context.Context, d *dispatcher, m *model) (*model, error) {
 	judge, ok := sampler.First[sampler.Judge](m.Generator)
 	if !ok || !m.recipe.Sample.Tune {
@@ -56,7 +56,8 @@ func withSetting(recipe results.Recipe, s sampler.TrialSetting) results.Recipe {
 	return recipe
 }
 
-// reportTrial adds the choice to the section of the guide, whose statistics made it.
+// reportTrial adds the chosen guidance and noise to the report's section on the guide, whose statistics judged the
+// trials.
 func reportTrial(spec *config.RunSpec, m *model, report *results.Report) {
 	if guide := report.Phases["guide"]; guide != nil && spec.Sample.Tune {
 		guide.Summary += fmt.Sprintf(" Trials of %d images against these statistics, which cost no ε, chose a "+

@@ -22,12 +22,12 @@ type workerPool struct {
 	hire      func(context.Context) (*crew.Crew, error)
 	home      []string // the device types that the work belongs on
 	threads   int      // of a worker
-	cards     int      // its GPUs, if that is known
-	lanes     int      // of a device type that this program does not know
+	cards     int      // the GPUs of a worker; 0 if that is not known
+	lanes     int      // assumed for a device type that this program does not know
 	cancel    func()   // ends the context of newWorkerPool
 
 	hired    *crew.Crew // see start
-	replaced bool       // other workers have taken over pieces
+	replaced bool       // a new fleet has taken over pieces of work
 }
 
 // newWorkerPool returns a run's pool, and a context that ends if too many of its workers fail for good.
@@ -56,8 +56,8 @@ func (w *workerPool) once(ctx context.Context, in workspace, stage string, do fu
 	})
 }
 
-// close lets the workers go. It returns err or, if their failure has caused that, what they failed of.
-// stopped says that a person ended the run.
+// close lets the workers go, and returns err. If failing workers caused err, it returns their failure instead. stopped
+// says that a person ended the run.
 func (w *workerPool) close(err error, stopped bool) error {
 	defer w.cancel()
 	if w.hired == nil {
@@ -106,9 +106,9 @@ func (w *workerPool) lost() int {
 	return 0
 }
 
-// measure starts a stage's clock, and returns what stops it. Workers read all private images before
-// they are ready, in a time that tells how many there are. So the time is dropped if workers had yet to
-// start, or took over meanwhile.
+// measure starts a stage's clock, and returns the function that stops it. Workers read all private images before they
+// are ready, and the time that takes would reveal the number of images. So no time is recorded if the workers had yet
+// to start, or were replaced meanwhile.
 func (w *workerPool) measure(timings *rundir.Timings, stage string) (stop func()) {
 	if w.ready() == 0 {
 		return func() {}
@@ -138,7 +138,7 @@ func newJob(p *prepared, spec *config.RunSpec) (crew.Job, error) {
 		return job, nil
 	}
 	job.DataKey = p.identity.DataKey
-	job.Fingerprint = p.data.Train.Sequence(job.DataKey) // with the order: the shares of a step are numbers of units
+	job.Fingerprint = p.data.Train.Sequence(job.DataKey) // depends on the order, since a step's assignment names units by their indices
 	job.TestFingerprint = p.data.Scored.Sequence(job.DataKey)
 	job.Added, job.TestAdded = p.data.Train.Added(), p.data.Scored.Added()
 	folder, err := inputs.Folder(p.Spec.Data, p.opts.Data)
@@ -176,7 +176,7 @@ func (d *dispatcher) withFleet(
 			return err
 		}
 		if err = workers.Release(ctx, release); err == nil {
-			err = work(workers.(fleet.Measured)) // as every fleet of a crew is
+			err = work(workers.(fleet.Measured)) // every fleet of a crew is Measured
 		}
 		if c, ok := workers.(fleet.Changing); err == nil || ctx.Err() != nil || !ok || !c.Replaced() {
 			return err

@@ -19,15 +19,16 @@ import (
 	"github.com/dploda/dploda/internal/run/setup/forecast"
 )
 
-// benchmarkTask times a private phase's work, for a coordinator that shares steps among kinds of
-// device. That decides how examples are rounded, so it holds no private image.
+// benchmarkTask times a private phase's work on public images, so that a coordinator can divide steps among device
+// types. It must hold no private image: the division decides on which device type, and so with which rounding, an
+// example is computed.
 type benchmarkTask struct {
 	noSteps
 	*runplan.Plan
 	dev     device.Device
 	threads int
-	// measured are speeds on empty lanes, from before the worker joined. Each answers its phase's first
-	// benchmark, so that the others need not wait for a slow worker's micro-batch.
+	// measured holds speeds, by phase, that were taken on empty lanes before the worker joined. Each answers its
+	// phase's first benchmark, so that the other workers need not wait for a slow worker's micro-batch.
 	measured map[string]float64
 }
 
@@ -62,7 +63,7 @@ func (t benchmarkTask) Do(ctx context.Context, name []byte) ([]byte, error) {
 
 func formatSpeed(speed float64) []byte { return strconv.AppendFloat(nil, speed, 'g', 3, 64) }
 
-// step is the work of the phase with a mechanism of this name.
+// step returns the workload of the phase that has a mechanism of this name.
 func (t benchmarkTask) step(ctx context.Context, name string, dev device.Device) (*device.Workload, error) {
 	images := t.publicImages()
 	if name == t.Training().Phase && t.Network != nil {
@@ -76,7 +77,7 @@ func (t benchmarkTask) step(ctx context.Context, name string, dev device.Device)
 				earlier[w.Name] = w
 			}
 		}
-		if own := p.About().Mechanisms; len(works) == len(own) { // one for each; else the first takes longest
+		if own := p.About().Mechanisms; len(works) == len(own) { // one workload for each mechanism; otherwise the first is the longest
 			works = works[max(0, slices.IndexFunc(own, func(o plan.Mechanism) bool { return o.Phase == name })):]
 		}
 		if m.Phase == name && len(works) > 0 && earlier[works[0].Name].Step != nil {
@@ -86,7 +87,7 @@ func (t benchmarkTask) step(ctx context.Context, name string, dev device.Device)
 	return nil, fmt.Errorf("phase %s has no benchmark", name)
 }
 
-// publicImages are four micro-batches, since some phases time a quarter of their images.
+// publicImages returns enough images for four micro-batches, since some phases time a quarter of their images.
 func (t benchmarkTask) publicImages() dataset.Dataset {
 	const distinct = 16
 	ids := make([]int, 4*t.dev.Lanes())

@@ -42,7 +42,7 @@ func (w *Provider) Digest(challenge []byte, inquiry bool) ([32]byte, error) {
 	var err error
 	switch {
 	case w.held.key != c.Key || !w.held.matched: // images that were refused may have been corrected since
-		w.tasks, w.held = nil, heldImages{} // before the next ones take their memory
+		w.tasks, w.held = nil, heldImages{} // free them before the next ones are read
 		w.held, err = w.readChallenged(c)
 	case w.held.digest == [32]byte{}:
 		w.held.digest = w.held.Answer(c.Key)
@@ -68,8 +68,8 @@ func (w *Provider) readChallenged(c crew.Challenge) (heldImages, error) {
 	return held, nil
 }
 
-// holdImages reads the images of a job, unless its challenge just has, and keeps them if they are the
-// coordinator's. The order counts: the shares of a step are numbers of units.
+// holdImages reads the images of a job, unless they were just read for its challenge, and keeps them if they are the
+// same as the coordinator's. Their order must match too, since a step's assignment names units by their indices.
 func (w *Provider) holdImages(source rundata.Source, j crew.Job) (_ *rundata.Data, err error) {
 	held, key := w.held, crew.ChallengeKey(j.DataKey)
 	w.held = heldImages{}
@@ -137,7 +137,7 @@ func workerSource(spec *config.RunSpec, folder, cache string) rundata.Source {
 func read(s rundata.Source, key [32]byte) (heldImages, error) {
 	if s.Folder != "" && inputs.Unread(s.Folder) != nil {
 		remedy := "mount or copy them, or say with --data where they are"
-		if s.Spec.Data.Public { // --data is for private ones
+		if s.Spec.Data.Public { // a worker's --data is only for private images
 			remedy = "mount or copy them"
 		}
 		return heldImages{}, fmt.Errorf("this worker cannot read the data folder %s: "+

@@ -20,22 +20,21 @@ import (
 	"github.com/dploda/dploda/worker"
 )
 
-// Provider makes a worker's tasks. A cluster's worker joins again and again: it keeps
-// those of the last job, to be ready at once for the next leader.
+// Provider makes a worker's tasks. A cluster's worker joins anew whenever the leader changes, so the Provider keeps the
+// last job's tasks, to be ready at once.
 type Provider struct {
-	// FindBase and KeepImages are of a cluster's worker, and set before the first New: what
-	// returns the folder of a base that a job names; and a private folder of this machine in
-	// which decoded images are kept, "" for none.
+	// A cluster's worker sets these two before the first call of New. FindBase returns the folder of a base that a job
+	// names. KeepImages is a private folder on this machine that caches decoded images, or "".
 	FindBase   func(base string) (string, error)
 	KeepImages string
-	// Process, if it is set, ends with the worker's process. Computing latents may take hours: it
-	// ends then, too, and outlasts a change of leader.
+	// Process, unless nil, ends with the worker's process. Latents are computed under this context, since that may take
+	// hours and must outlast a change of leader.
 	Process context.Context
 
-	data    inputs.Folders // in place of the jobs'
-	threads int            // in place of theirs
+	data    inputs.Folders // overrides a job's data folder
+	threads int            // overrides a job's number of threads
 
-	inquiring sync.Mutex // one inquiry at a time, for their memory
+	inquiring sync.Mutex // allows one inquiry at a time, since each loads images
 
 	mu    sync.Mutex
 	held  heldImages
@@ -43,24 +42,24 @@ type Provider struct {
 	tasks map[string]worker.Task
 }
 
-// NewProvider returns one for a worker that reads private images from data and computes on
-// threads; nil and 0 leave it to the job.
+// NewProvider returns the Provider of a worker that reads private images from data and computes on the given number of
+// threads. With nil or 0, the job decides.
 func NewProvider(data inputs.Folders, threads int) *Provider {
 	return &Provider{data: data, threads: threads}
 }
 
-// New is NewOn the process's device.
+// New calls NewOn with the process's own device type.
 func (w *Provider) New(content []byte) (map[string]worker.Task, error) {
 	return w.NewOn(choice.Current().Kind(), content)
 }
 
-// NewOn makes the tasks of a job on one of the kinds of device that the process offers; none for
-// the lobby.
+// NewOn makes the tasks of a job on one of the device types that the process offers. Empty content means that the
+// worker waits for a job, and has no tasks.
 func (w *Provider) NewOn(kind string, content []byte) (map[string]worker.Task, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(content) == 0 {
-		return map[string]worker.Task{}, nil // the last job's may be wanted again
+		return map[string]worker.Task{}, nil // w.tasks stay, since the last job may come again
 	}
 	var j crew.Job
 	if err := json.Unmarshal(content, &j); err != nil {
@@ -83,7 +82,7 @@ func (w *Provider) NewOn(kind string, content []byte) (map[string]worker.Task, e
 	if w.FindBase != nil {
 		j.Kept = w.KeepImages // no other machine says where private images are written
 	}
-	w.tasks = nil // before the next ones take their memory
+	w.tasks = nil // free them before the next ones are made
 	tasks, err := w.newTasks(cmp.Or(w.Process, context.Background()), j)
 	if err != nil {
 		return nil, err
@@ -92,8 +91,8 @@ func (w *Provider) NewOn(kind string, content []byte) (map[string]worker.Task, e
 	return tasks, nil
 }
 
-// jobHash is the same whoever leads: each leader may have the private images in another place,
-// or among others, and the fingerprint says which they are.
+// jobHash identifies a job whichever coordinator leads. It leaves out the private images' folder and the added images,
+// which may differ between coordinators; the job's fingerprint still says which images are meant.
 func jobHash(j crew.Job) [sha256.Size]byte {
 	if !j.Pretrain && !j.Public {
 		j.Data = ""

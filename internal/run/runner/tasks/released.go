@@ -49,7 +49,7 @@ type releasedModels struct {
 	threads int
 }
 
-// releasedTasks read no image.
+// releasedTasks returns the tasks of a ReleasedJob, which read no private image.
 func (w *Provider) releasedTasks(j crew.Job) (map[string]worker.Task, error) {
 	m := &releasedModels{dev: choice.For(j.Kind).Device, threads: cmp.Or(j.Threads, runtime.NumCPU())}
 	err := json.Unmarshal(j.Released, &m.job)

@@ -31,8 +31,8 @@ type sampleTask struct {
 		decodeSampling(*samplingFrom) (*sampler.Generator, error)
 	}
 	generator *sampler.Generator
-	whole     device.Device     // before it was fitted
-	compiled  *sampler.Compiled // by the first part
+	whole     device.Device     // with all its lanes, before compileFor fits them to a part
+	compiled  *sampler.Compiled // nil until the first part
 }
 
 // samplingFrom is what a sampling's parameters say: which model it draws from.
@@ -109,7 +109,8 @@ func (t *sampleTask) SetParameters(state []byte) error {
 	return nil
 }
 
-// compileFor fits the lanes to a part. Parts grow and shrink again, and only twice the lanes are worth compiling anew.
+// compileFor compiles the generator with enough lanes for a part of this many images. Parts vary in size, so it
+// compiles anew only if that at least doubles the lanes.
 func (t *sampleTask) compileFor(images int) (err error) {
 	g := t.generator
 	fitted := parts.Fit(t.whole, g, images)
@@ -144,8 +145,8 @@ func Span(from, to int) []byte {
 // PNGPiece begins a piece for images.EncodeBatch.
 var PNGPiece = Span(0, 0)
 
-// Do implements worker.Doer: the pixels of the images of one or more spans and then their soft
-// labels, or nothing where the network's predictions are no numbers.
+// Do implements worker.Doer. It returns the pixels of the images in one or more spans, followed by their soft labels.
+// It returns nothing if the network predicts NaN.
 func (t *sampleTask) Do(ctx context.Context, body []byte) ([]byte, error) {
 	if pixels, ok := bytes.CutPrefix(body, PNGPiece); ok && len(pixels) > 0 {
 		shape := t.generator.Base.Codec().Image
@@ -173,7 +174,8 @@ func (t *sampleTask) Do(ctx context.Context, body []byte) ([]byte, error) {
 	return floatbits.Append(pixels, labels), err
 }
 
-// FollowTrial gives a generator with the config's settings the guidance of a trial.
+// FollowTrial replaces a generator's settings, if they ask for sample.tune, by the recipe's, which hold what the trials
+// chose.
 func FollowTrial(g *sampler.Generator, recipe *results.Recipe) {
 	if g.Settings.Tune {
 		g.Settings = recipe.Sample

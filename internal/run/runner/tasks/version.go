@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/run/runplan"
 )
 
-// checkVersions refuses a job whose contributions would not be this worker's.
+// checkVersions refuses a job that counts on another version of an example's contribution than this worker computes.
 func checkVersions(j crew.Job) error {
 	if own := ContributionVersion(j.Mechanisms, j.Contributions == unitCoinsVersion); j.Contributions != own {
 		return fmt.Errorf("this worker computes version %d of an example's contribution, and the coordinator counts "+
