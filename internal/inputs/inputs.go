@@ -67,6 +67,7 @@ func (r Reader) openFiles(d config.Data, folder string, split dataset.Split) (da
 	s := Source(d, folder)
 	s.Kept = r.Kept
 	s.Read = r.Read
+	s.LeaveOut, s.Layout.SkipStrayFolders = s.LeaveOut || r.Lenient, r.Lenient
 	opened, err := s.Open(split)
 	if err != nil && d.Manifest != "" { // what it says of a file may have been corrected since
 		err = cmp.Or(s.CheckConflicts(split), err)

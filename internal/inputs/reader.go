@@ -11,6 +11,8 @@ type Reader struct {
 	Read func(done, of int) // is told how many files have been read; nil: nobody is
 	// Begun says that a fingerprint will fix the images.
 	Begun bool
+	// Lenient passes over files and folders that cannot be used, and makes an image without a unit its own. It needs Begun.
+	Lenient bool
 	// Remedy, unless empty, ends the error for files that cannot be read.
 	Remedy string
 }

@@ -21,6 +21,7 @@ func (r Reader) Units(d config.Data, folder string, train dataset.Dataset) (*dat
 	if err != nil {
 		return nil, err
 	}
+	g.EmptyIsOwn = g.EmptyIsOwn || r.Lenient && g.File != ""
 	units, err := g.Of(train)
 	if opened, ok := train.(*dataset.Opened); ok && err == nil && !d.Public && !r.Begun {
 		if err := g.CheckNeighbours(opened, units); err != nil {

@@ -17,8 +17,8 @@ import (
 // listClassFolders lists a folder of folders, one for each class: class by class in the
 // order of the labels, and by name within a class. With nil names the classes are the
 // folders.
-func listClassFolders(t datadir.Dir, names []string, keep func(folder string) bool) (*Listing, error) {
-	folders, label, err := bindFolders(t, names, keep)
+func listClassFolders(t datadir.Dir, names []string, keep func(folder string) bool, skipStrays bool) (*Listing, error) {
+	folders, label, err := bindFolders(t, names, keep, skipStrays)
 	if err != nil {
 		return nil, err
 	}
@@ -27,7 +27,7 @@ func listClassFolders(t datadir.Dir, names []string, keep func(folder string) bo
 		l.Classes = folders
 	}
 	for _, folder := range folders {
-		images, err := listFiles(t, folder, label[folder])
+		images, err := listFiles(t, folder, label[folder], skipStrays)
 		if err != nil {
 			return nil, err
 		}
@@ -39,7 +39,7 @@ func listClassFolders(t datadir.Dir, names []string, keep func(folder string) bo
 // bindFolders are the class folders that are there, in the order of their labels,
 // and the label of each. Names are compared as Unicode does (NFC): the same
 // name may be stored decomposed by one system and typed composed on another.
-func bindFolders(t datadir.Dir, names []string, keep func(folder string) bool) (folders []string, label map[string]int, err error) {
+func bindFolders(t datadir.Dir, names []string, keep func(folder string) bool, skipStrays bool) (folders []string, label map[string]int, err error) {
 	found, err := listClasses(t, MaxClasses)
 	if err != nil {
 		return nil, nil, err
@@ -63,7 +63,7 @@ func bindFolders(t datadir.Dir, names []string, keep func(folder string) bool) (
 		}
 	}
 	for _, name := range found {
-		if _, ok := label[name]; !ok {
+		if _, ok := label[name]; !ok && !skipStrays {
 			return nil, nil, problem.OtherClass.Errorf("%s has a folder %q, which is no class of data.class_names: declare it there, name it in data.ignore, or move it away", t.Where, name)
 		}
 	}
@@ -101,7 +101,7 @@ func listClasses(t datadir.Dir, most int) ([]string, error) {
 }
 
 // listFiles are the files of a class folder, sorted by name.
-func listFiles(t datadir.Dir, folder string, class int) ([]datadir.File, error) {
+func listFiles(t datadir.Dir, folder string, class int, skipStrays bool) ([]datadir.File, error) {
 	var images []datadir.File
 	err := t.Each(folder, func(at string, e fs.DirEntry) error {
 		f := datadir.File{Path: at, Class: class}
@@ -116,6 +116,8 @@ func listFiles(t datadir.Dir, folder string, class int) ([]datadir.File, error) 
 		}
 		switch {
 		case f.Unusable != "":
+		case mode.IsDir() && skipStrays:
+			return nil
 		case mode.IsDir():
 			return problem.NoClassFolders.Errorf("%s/%s is a folder within a class; images lie in DIR/CLASS, or in DIR/train/CLASS and DIR/test/CLASS; for folders in folders say with data.paths which are the classes, such as CLASS/*/*", t.Where, at)
 		case !mode.IsRegular():

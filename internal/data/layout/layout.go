@@ -44,6 +44,8 @@ type Layout struct {
 	Manifest string `json:"manifest,omitempty"`
 	// Attributes are the columns of Table with further labels. Beside them, a table without a Label has one class.
 	Attributes attributes.Columns `json:"attributes,omitempty"`
+	// SkipStrayFolders passes over a folder that is no class or lies within one, which is otherwise an error.
+	SkipStrayFolders bool `json:"-"`
 }
 
 // Table is a table of labels within the data folder, with a row for each image. Without a
@@ -188,7 +190,7 @@ func ListDir(y Layout, t datadir.Dir, part Part, names []string) (l *Listing, er
 		}
 	}
 	if y.Paths == "" {
-		l, err = listClassFolders(t, names, keep)
+		l, err = listClassFolders(t, names, keep, y.SkipStrayFolders)
 	} else {
 		l, err = listPaths(t, y.Paths, names, keep)
 	}

@@ -22,7 +22,7 @@ func (l *Listing) String() string {
 // TestListClassFolders: a listing opens no file, and any file system will do.
 func TestListClassFolders(t *testing.T) {
 	c := datadir.Dir{FS: testfiles.Empty("b/2.png", "b/10.jpg", "a/1.PNG", "a/.hidden", "a/1.PNG:Zone.Identifier", "a/1.AAE", "notes.txt"), Where: "DIR"}
-	l, err := listClassFolders(c, []string{"b", "a"}, func(string) bool { return true })
+	l, err := listClassFolders(c, []string{"b", "a"}, func(string) bool { return true }, false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -75,5 +76,5 @@ func checkSameInputs(
 	if err != nil || data.Match(&id) {
 		return err
 	}
-	return errOtherImages(&id, source, exec.beginAnew)
+	return cmp.Or(data.Unusable, errOtherImages(&id, source, exec.beginAnew))
 }

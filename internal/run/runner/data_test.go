@@ -205,7 +205,7 @@ func TestWorkersReadTheFolderOfTheRunsDomain(t *testing.T) {
 	here, other := t.TempDir(), t.TempDir()
 	r.opts.Data = here
 	pictureFolder(t, here, 8, 8, 8, "a", "b", "c")
-	pictureFolder(t, other, 8, 8, 9, "a", "b", "c")
+	pictureFolder(t, other, 8, 8, 7, "a", "b", "c")
 	job := jobOnFolder(t, r)
 	if err := os.Rename(here, here+"-moved"); err != nil {
 		t.Fatal(err)

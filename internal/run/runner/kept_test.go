@@ -65,7 +65,7 @@ func TestImagesAreDecodedOnce(t *testing.T) {
 	if _, err := cluster.New(job); err != nil {
 		t.Fatal(err)
 	}
-	if files, _ := os.ReadDir(filepath.Join(mine, "images")); len(files) != 1 {
+	if files, _ := os.ReadDir(filepath.Join(mine, "images")); len(files) != 2 { // the images, and their inventory
 		t.Errorf("a cluster's worker keeps %d files in its own folder", len(files))
 	}
 	if info, err := os.Stat(path); err != nil || time.Since(info.ModTime()) < time.Minute {

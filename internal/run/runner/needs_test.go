@@ -11,6 +11,7 @@ import (
 
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/run/runner/rundata"
 	"github.com/dploda/dploda/internal/run/runner/tasks"
 	"github.com/dploda/dploda/internal/run/setup/admission"
 	"github.com/dploda/dploda/internal/run/statedir"
@@ -165,4 +166,30 @@ func TestAWorkerThatRestartsFindsItsImagesInItsGrownCopy(t *testing.T) {
 	must(t, join(kept))
 	write("a/p00", "scan", 3)
 	must(t, join(kept))
+}
+
+func TestABegunRunPassesOverNewFilesThatItCannotUse(t *testing.T) {
+	t.Parallel()
+	spec, dir := smallFolder(t)
+	source := rundata.Source{Spec: spec, Folder: dir}
+	begun, err := source.Open()
+	must(t, err)
+	id := begun.Describe([]byte("key"))
+	writeSmallImage(t, filepath.Join(dir, "train", "new class"), 20)
+	writeSmallImage(t, filepath.Join(dir, "train", "a", "2027"), 21)
+	must(t, os.WriteFile(filepath.Join(dir, "train", "b", "half.pgm"), []byte("P2 2"), 0o600))
+	if _, err := source.Open(); err == nil {
+		t.Error("a new run takes the folder")
+	}
+	source.Reader.Begun = true
+	for _, damaged := range []bool{false, true} {
+		if damaged {
+			must(t, os.Truncate(filepath.Join(dir, "train", "a", "Smith0.pgm"), 4))
+		}
+		data, err := source.Open()
+		must(t, err)
+		if goesOn := data.AsBegun(id) != nil; goesOn == damaged || data.Unusable == nil {
+			t.Errorf("with one of its own files damaged (%v), it goes on: %v", damaged, goesOn)
+		}
+	}
 }

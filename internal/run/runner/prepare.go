@@ -110,7 +110,7 @@ func (p *prepared) openImages() error {
 		}
 	}
 	if p.data, p.test = asBegun(p.session, p.identity, data), test; p.data == nil {
-		return errOtherImages(p.identity, p.source, p.exec.beginAnew)
+		return cmp.Or(data.Unusable, errOtherImages(p.identity, p.source, p.exec.beginAnew))
 	}
 	if n := len(p.data.Train.Added()) + len(p.data.Scored.Added()); n > 0 {
 		p.opts.tellOwner([]string{fmt.Sprintf("the folder has gained %s since the run began, which goes on without them",

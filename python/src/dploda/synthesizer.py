@@ -428,11 +428,14 @@ class Synthesizer:
     def _run(self, spec: config.Config, folder: Path) -> None:
         """Carries out, resumes or confirms the run. The program compares pixels, labels and units with its own, in any order."""
         args = [*flags({"out": self._workspace.run, "data": folder, "page": "off", "device": self.device}), *self._site]
-        finished, begun, resumed = self._workspace.finished(), self._workspace.begun(), False
+        finished, begun, resumed = self._workspace.complete(), self._workspace.begun(), False
         try:
             if not finished:
                 self._call("run", self._workspace.config, *args)
                 resumed = begun
+                if not self._workspace.complete():
+                    warnings.warn(f"{self.name!r} has no score, which needs the data that its run began with", stacklevel=3)
+                    return
             if finished or resumed:
                 # Of a complete run it reads the images only if the config names another place than it did. --data overrides that place.
                 config.write(path := self._workspace.folder / "confirm.yaml", config.merge(spec, {"data": {"folder": secrets.token_hex()}}))

@@ -43,6 +43,10 @@ class Workspace:
     def finished(self) -> bool:
         return (self.share / "report.json").exists()
 
+    def complete(self) -> bool:
+        """Whether a run on this machine has nothing left to do. One that has finished may still lack its score."""
+        return (self.run / "stages" / "report").exists()
+
     def begun(self) -> bool:
         """Whether the ledger of this machine may know the run."""
         return (self.run / "private" / "identity.json").exists()

@@ -40,12 +40,29 @@ type Data struct {
 	Scored *Set
 	// Whole also has the images that the folder has gained since the run began; nil if there are none.
 	Whole *Data
+	// Unusable says what Open has passed over; it is nil if that is nothing.
+	Unusable error
 
 	apart bool // config.RunSpec.SplitsApart
 }
 
-// Open reads the images of the private phases, and their units.
+// Open reads the images of the private phases, and their units. For a run that has begun it passes over what cannot
+// be used, such as a new class or a file that is half copied: the fingerprint tells whether that was the run's.
 func (s Source) Open() (*Data, error) {
+	d, err := s.open()
+	if err == nil || !s.Reader.Begun {
+		return d, err
+	}
+	s.Reader.Lenient = true
+	d, failed := s.open()
+	if failed != nil {
+		return nil, err
+	}
+	d.Unusable = err
+	return d, nil
+}
+
+func (s Source) open() (*Data, error) {
 	images, err := s.reader().Train(s.Spec.Data, s.Folder)
 	if err != nil {
 		return nil, err

@@ -35,6 +35,9 @@ func (w *Provider) Digest(challenge []byte, inquiry bool) ([32]byte, error) {
 		w.inquiring.Lock()
 		defer w.inquiring.Unlock()
 		held, err := w.readChallenged(c)
+		if err == nil { // the job is a new one
+			err = held.Unusable
+		}
 		return held.digest, err
 	}
 	w.mu.Lock()
@@ -93,8 +96,8 @@ func (w *Provider) holdImages(source rundata.Source, j crew.Job) (_ *rundata.Dat
 		which = differing()
 	}
 	if which != "" {
-		return nil, fmt.Errorf("this worker's %s or their units are not the coordinator's: "+
-			"every worker must read the same data, in files of the same names", which)
+		return nil, cmp.Or(held.Unusable, fmt.Errorf("this worker's %s or their units are not the coordinator's: "+
+			"every worker must read the same data, in files of the same names", which))
 	}
 	if !held.recalled {
 		remember(source, key, held.Data)

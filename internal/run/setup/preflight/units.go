@@ -63,7 +63,8 @@ func (d Data) contradictions() *problem.Problem {
 	return &problem.Problem{
 		Cause:    "many images have copies with other labels or regions, and would be left out with these",
 		Evidence: fmt.Sprintf("%s, such as %s", terminal.Count(c.Count, "unit"), c.First),
-		Remedy:   "remove the wrong ones; give several labels of one image in a table (docs/labels.md); or, if scaling makes them equal, take a larger size",
+		Remedy:   "remove the wrong ones, or make them one unit with data.units; if only scaling makes them equal, take a larger size",
+		Settings: problem.Keys("data.units"),
 	}
 }
 
