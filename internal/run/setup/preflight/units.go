@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/dploda/dploda/dataset"
@@ -44,7 +45,14 @@ func (d Data) equalCopies() *problem.Problem {
 		Remedy:   "remove those that are nobody's, such as test cards, or make their units one with data.units",
 		Settings: problem.Keys("data.units"),
 	}
-	if d.Config.Copies == "" && !d.areTooMany(d.Images.(*dataset.Opened).Copies(d.Units.WithoutCopies(d.Images))) {
+	if d.Config.Copies != "" {
+		return p
+	}
+	once := d
+	once.Units = d.Units.WithoutCopies(d.Images)
+	if contradiction := cmp.Or(once.contradictions(), once.contradictionsUnderReplacing()); contradiction != nil {
+		p.Remedy = "their labels differ, so " + contradiction.Remedy
+	} else if !d.areTooMany(d.Images.(*dataset.Opened).Copies(once.Units)) {
 		p.Remedy, p.Settings = "count them once with data.copies: once", nil
 	}
 	return p
