@@ -2,7 +2,7 @@ package phase
 
 // Attack tells `dploda audit` how to attack a method's mechanisms.
 type Attack struct {
-	Name   string // of its row
+	Name   string // of its row in the audit's table
 	Design Design
 }
 
@@ -10,8 +10,8 @@ type Attack struct {
 type Design int
 
 const (
-	Everyone    Design = iota // all in each of two steps
-	FewCanaries               // half as many, for a short vector
+	Everyone    Design = iota // all canaries, in each of two steps
+	FewCanaries               // like Everyone with half as many canaries, for a short vector
 	Subsampled                // a Poisson sample in each of eight steps
 	OneByOne                  // each in a step of its own, for a vector of a few coordinates
 	EveryStage                // all in each of the mechanism's own steps, where these sum different things

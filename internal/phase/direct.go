@@ -13,8 +13,9 @@ import (
 	"github.com/dploda/dploda/model/pretrained"
 )
 
-// SetDirect makes this a run that trains a classifier and no generator. For report and statement, the
-// file of its public initial values stands in for a base, and origin says where these come from.
+// SetDirect makes r a run that trains a classifier and no generator. The report and the statement expect a base, so
+// start, the file of the classifier's public initial weights, stands in for one. origin says where those weights come
+// from.
 func (r *Run) SetDirect(opener task.Opener, start []byte, origin string) {
 	r.Opener, r.Base = opener, &pretrained.Base{
 		Base: new(denoiser.Base), Hash: sampler.Hash(start), Source: "none",
@@ -22,7 +23,7 @@ func (r *Run) SetDirect(opener task.Opener, start []byte, origin string) {
 	}
 }
 
-// ReportDirect describes such a run's classifier and, for data declared public, tests it on real images.
+// ReportDirect describes a direct run's classifier and, for data declared public, tests it on real images.
 func (r *Run) ReportDirect(ctx context.Context, o *Outcome, c *section.Classifier) (section.Section, error) {
 	s := section.Section{Direct: c}
 	if o.Test == nil {

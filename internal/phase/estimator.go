@@ -11,7 +11,7 @@ import (
 
 // Estimator is a model that is fitted to released sums.
 type Estimator interface {
-	Update(step int, sum []float32) error // in the units of the contributions
+	Update(step int, sum []float32) error // sum is in the units of the contributions, not of the integer grid
 	State() []byte
 	SetState([]byte) error
 	Encode() ([]byte, error) // as a file
@@ -29,9 +29,9 @@ type Fit struct {
 	Estimator
 	Mechanism plan.Mechanism
 	File      string
-	// Describe enters the saved file, of this SHA-256, in the recipe.
+	// Describe records the saved file and its SHA-256 in the recipe.
 	Describe func(recipe *sampler.Recipe, hash string)
-	// Broadcast returns the part of the state that the workers need next; nil: all of it.
+	// Broadcast returns the part of the state that the workers need next. If Broadcast is nil, they get all of it.
 	Broadcast   func() Fields
 	PostProcess *PostProcess // may be nil
 
@@ -62,7 +62,8 @@ func (f *Fit) Parameters() []byte {
 	return f.State()
 }
 
-// Encode caches the Estimator's, which may take seconds: the last checkpoint has the file that is saved.
+// Encode returns the Estimator's file, and caches it: encoding may take seconds, and the last checkpoint and Save need
+// the same file.
 func (f *Fit) Encode() ([]byte, error) {
 	if hash := sha256.Sum256(f.State()); hash != f.encodedFrom {
 		content, err := f.Estimator.Encode()
@@ -86,7 +87,7 @@ func (f *Fit) Tensors() ([]checkpoint.Section, error) {
 	return []checkpoint.Section{{Name: f.File, Data: content}}, err
 }
 
-// Result is the file, computed on this machine's processor.
+// Result returns the fit's file. It runs the PostProcess, if there is one, on this machine's processor.
 func (f *Fit) Result(ctx context.Context) ([]byte, error) {
 	if f.PostProcess != nil {
 		return f.PostProcess.File(ctx, processor{f.PostProcess})

@@ -40,7 +40,7 @@ func Levels(pixels []uint8) []float32 {
 	return values
 }
 
-// Subsample returns at most n of a unit's images, evenly spaced, and others in each step.
+// Subsample returns at most n of a unit's images, evenly spaced. The choice shifts with each step.
 func Subsample(images []uint32, n, step int) []uint32 {
 	some := make([]uint32, min(n, len(images)))
 	for i := range some {
@@ -55,13 +55,14 @@ type Cache[T any] struct {
 	key     []float32
 	entries [][]T
 	size    int64        // in entries
-	used    atomic.Int64 // likewise; beyond the size, it counts refusals too
+	used    atomic.Int64 // in entries; it keeps counting those that did not fit
 }
 
 // CacheBytes is the most that a Cache holds.
 const CacheBytes = 600 << 20
 
-// CacheSize is what a Cache with entries of so many bytes may grow to. The number of a unit's images is not public.
+// CacheSize returns the most bytes that a Cache can grow to, given the bytes of one entry. With units of several images
+// the number of images is private, so it assumes a full cache.
 func (r *Run) CacheSize(bytes int) int64 {
 	if r.Spec.Data.Grouped() {
 		return CacheBytes
@@ -69,7 +70,7 @@ func (r *Run) CacheSize(bytes int) int64 {
 	return min(int64(r.Spec.Nominal())*int64(bytes), CacheBytes)
 }
 
-// NewCache is for so many images, with entries of so many bytes.
+// NewCache returns an empty cache, given the number of images and the bytes of one entry.
 func NewCache[T any](images, bytes int) *Cache[T] {
 	return &Cache[T]{entries: make([][]T, images), size: int64(CacheBytes / bytes)}
 }

@@ -26,26 +26,28 @@ type Method struct {
 	// New checks the config's section against the base and calibrates the noise. It returns nil
 	// if the config does not ask for the phase.
 	New func(*Run) (Phase, error)
-	// Fixed, unless nil, is the ε that the phase takes from the others before they divide the rest; 0 if none.
+	// Fixed, unless nil, returns the ε that the phase reserves before the other phases divide the rest; 0 if it
+	// reserves none.
 	Fixed func(*Run) float64
 	// Format, unless nil, reads the file by which the method takes part in sampling.
 	Format *sampler.Format
-	// Unused, unless nil, says what a config without the phase forgoes; "" if nothing.
+	// Unused, unless nil, says what a config loses by leaving the phase out; "" if nothing.
 	Unused func(*Run) string
-	// Audit adds a small instance of so many steps to a run that has the demo's config and base,
-	// and may change both. `dploda audit` attacks each of its mechanisms as Attack says.
+	// Audit adds a small instance of the phase, with the given number of steps, to a run that has the demo's config and
+	// base. It may change both. `dploda audit` attacks each of its mechanisms as Attack says.
 	Audit  func(r *Run, steps int) error
 	Attack Attack
-	// Membership, unless nil, is an attack on the Format's file. It scores candidates higher that the run is more likely to have read.
+	// Membership, unless nil, is a membership inference attack on the Format's file. The more likely the run is to have
+	// read a candidate, the higher its score.
 	Membership func(ctx context.Context, file []byte, encoder *vit.Model, candidates dataset.Dataset, dev device.Device) ([]float64, error)
-	// Variants have the Audit and Attack of private code that the first instance does not reach.
+	// Variants are further pairs of Audit and Attack, for private code that Audit's instance does not reach.
 	Variants []Method
 }
 
 // Phase is a method fitted to a config. It is immutable, and holds public values only.
 //
-// Task and Learner are called once for each mechanism, in order. They must use the one they are
-// given, which is the one that the ledger admitted or that an audit chose.
+// Task and Learner are called once for each mechanism, in order. They must use the mechanism that they are given and
+// not their own, since it is what the ledger admitted or an audit chose.
 type Phase interface {
 	About() Info
 	// Task computes the clipped contributions of units, on a worker.
@@ -62,7 +64,8 @@ type Phase interface {
 // gets the budget that the others leave. Its Info has one mechanism, of which the run reads only Phase and Dim.
 type Trainer interface {
 	Phase
-	// Mechanism has the noise multiplier that the run calibrated, and plan.DefaultReserve.
+	// Mechanism returns the phase's mechanism with the noise multiplier that the run calibrated, and with
+	// plan.DefaultReserve.
 	Mechanism(noise float64) (plan.Mechanism, error)
 }
 
@@ -76,22 +79,22 @@ type NetworkTrainer interface {
 // Generative is a Trainer whose result draws images.
 type Generative interface {
 	NetworkTrainer
-	Start() (*adapter.Adapter, error) // before any private step
-	Times() diffusion.Range           // at which the adapter is on
+	Start() (*adapter.Adapter, error) // the adapter before any private step
+	Times() diffusion.Range           // the timesteps at which the adapter is on
 }
 
 // Info is what a run must know of a phase. Phases embed it.
 type Info struct {
 	Name       string           // of its section in the config
 	Mechanisms []plan.Mechanism // its releases, in order
-	Epsilon    float64          // what they cost by themselves, reserves included
-	Cheaper    string           // how to lower that, such as "lower guide.share"
+	Epsilon    float64          // what the mechanisms cost by themselves, reserves included
+	Cheaper    string           // advice on lowering Epsilon, such as "lower guide.share"
 	HoldOut    float64          // the share of the units that no other phase may read; one phase of a run has it
 	TestImages bool             // instead of a HoldOut, it reads the data folder's test images
 	Note       string           // shown when it begins
 
-	// Releases tells the privacy statement which noised statistics it leaves in share/, and Assumes
-	// what the promise needs of its public inputs.
+	// Releases tells the privacy statement which noised statistics the phase leaves in share/. Assumes lists what the
+	// guarantee requires of the phase's public inputs.
 	Releases string
 	Assumes  []string
 
@@ -104,7 +107,7 @@ type Info struct {
 // About implements Phase.
 func (i Info) About() Info { return i }
 
-// HeldOut phases read the held-out units, after the run's classifier is trained.
+// HeldOut reports whether the phase reads the held-out units. Such a phase runs after the run's classifier is trained.
 func (i Info) HeldOut() bool { return i.HoldOut > 0 || i.TestImages }
 
 // Forecast implements Phase, for one that has nothing to say beside the forecast's table.
@@ -112,8 +115,8 @@ func (Info) Forecast() Forecast { return Forecast{} }
 
 // Ablation is a classifier that the report trains for comparison, on data declared public.
 type Ablation struct {
-	// Title, unless empty, names images that are drawn for it: with Files alone, and by the
-	// adapter before training if Untrained. Else it takes the run's own.
+	// If Title is empty, the classifier is trained on the run's own synthetic images. Otherwise images are drawn for it
+	// under that title, by a model that has only Files and, if Untrained, the adapter before training.
 	Title     string
 	Files     []string
 	Untrained bool
@@ -131,11 +134,11 @@ func (a Ablation) AddTo(s *section.Phase) **float64 {
 // Worker is what a task computes on.
 type Worker struct {
 	Data    dataset.Dataset
-	Latents *autoencoder.Latents // of Data; nil where the network sees pixels
-	Units   *dataset.Units       // that the phase reads
+	Latents *autoencoder.Latents // the latents of Data; nil where the network sees pixels
+	Units   *dataset.Units       // the units that the phase reads
 	Device  device.Device
 	Threads int
-	// Attributes returns those of an image of Data. It is nil in a run without any.
+	// Attributes returns the attributes of an image of Data. It is nil in a run without attributes.
 	Attributes func(image int) attributes.Row
 	// Annotation returns the masks or boxes of an image of Data. It is nil in a run without any.
 	Annotation func(image int) regions.Annotation
@@ -149,25 +152,26 @@ func (w *Worker) Row(image int) attributes.Row {
 	return w.Attributes(image)
 }
 
-// Coordinator is what a learner is made of.
+// Coordinator is what a phase gets for making its Learner, as Worker is for its Task.
 type Coordinator struct {
 	TestMode   bool
-	Classifier []byte // the file of the run's classifier, for a HeldOut phase
+	Classifier []byte // for a HeldOut phase, the models to test; see Models.Parameters
 	// Earlier are the learners of the mechanisms before this one. They have their final state once
 	// its steps begin, not yet when it is made.
 	Earlier []Learner
 }
 
-// An AttributeLearner estimates which attributes go together. It precedes those that estimate their effects.
+// An AttributeLearner estimates which attributes go together. Its phase precedes the phases that estimate the
+// attributes' effects.
 type AttributeLearner interface {
 	Moments() attributes.Moments
 }
 
-// Output is where learners save, in their order.
+// Output is where the learners save their results, one after another.
 type Output struct {
 	Folder *rundir.Folder
 	Recipe *sampler.Recipe // goes into the adapter's file
-	Device string          // the kind that draws the run's own images
+	Device string          // the device type that draws the run's own images
 	// PostProcess returns the file of a Fit that has a PostProcess.
 	PostProcess func(*Fit) ([]byte, error)
 }
@@ -183,25 +187,25 @@ type Forecast struct {
 	Details any      // the same for --json
 	Notes   []string // what to know before the budget is spent
 	Work    []Work
-	// ClassSignal, of a phase that decides what the images show, is the units of an average class
-	// over the noise multiplier. The verdict then follows from it.
+	// ClassSignal is the number of units in an average class divided by the noise multiplier. Only a phase that decides
+	// what the images show sets it, and the forecast's verdict then follows from it.
 	ClassSignal float64
 	Thinned     float64 // the fraction of its μ² that is lost since it does not read all units
-	CacheBytes  int64   // that each worker holds while the phase lasts
+	CacheBytes  int64   // the memory that each worker holds while the phase lasts
 }
 
 // Work is a computation whose time is forecast.
 type Work struct {
-	Name      string // of its rate
+	Name      string // names its measured rate
 	Images    int    // in the whole run
-	PerSample int    // so many more for each synthetic image, which count as sampling
-	// Step is timed on one thread and random images; nil takes the rate of an earlier Work of this Name.
+	PerSample int    // further images for each synthetic image; their time counts as sampling
+	// Step is timed on one thread and random images. If it is nil, the rate of an earlier Work with this Name is used.
 	Step func(context.Context, *Worker) (*device.Workload, error)
 }
 
 // Outcome is a run whose private phases are over.
 type Outcome struct {
-	EpsilonAlone *float64           // of the phase's charges; nil in test mode
+	EpsilonAlone *float64           // what the phase's charges cost by themselves; nil in test mode
 	Generator    *sampler.Generator // of the run's images; nil where it makes none
 	Test         dataset.Dataset    // real held-out images; nil unless the data are declared public
 	Folder       *rundir.Folder

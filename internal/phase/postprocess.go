@@ -8,12 +8,12 @@ import (
 	"github.com/dploda/dploda/internal/device/cpu"
 )
 
-// A PostProcess makes a Fit's file in the place of Encode. It runs once, after all phases, and so may take longer than
-// replicas wait for a step. It reads released values alone, and leaves the state as it is.
+// A PostProcess makes a Fit's file instead of Encode. It runs once, after all phases, so it may take longer than
+// replicas wait for a step. It reads only released values, and does not change the Fit's state.
 type PostProcess struct {
-	// File has a pool compute what needs a device.
+	// File returns the file. It passes the work that needs a device to the Pool, in pieces.
 	File func(context.Context, Pool) ([]byte, error)
-	// Piece is what the pool calls. On a worker, its Fit has the coordinator's state but no earlier learners.
+	// Piece computes one of those pieces. On a worker, the Fit has the coordinator's state but no earlier learners.
 	Piece func(ctx context.Context, dev device.Device, threads int, piece []byte) ([]byte, error)
 }
 

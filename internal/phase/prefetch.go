@@ -12,20 +12,20 @@ import (
 // PrefetchImages bounds the vectors that wait in memory for their units' turn.
 const PrefetchImages = statistics.AtOnce
 
-// A Prefetcher is the task of a phase that caches what it measures of each image. It computes what some units are
-// missing on the device, and then lets task.Blocks sum those units.
+// A Prefetcher is the task of a phase that caches what it measures of each image. For a few units at a time, it
+// computes the vectors that the caches lack on the device, and then lets task.Blocks sum those units.
 type Prefetcher struct {
 	*statistics.Extractor
 	Blocks task.Blocks
 	Data   dataset.Dataset
 	Caches []Dropper
-	// Compile, unless nil, makes the Extractor, which so takes the device's memory only from the phase's first step on.
+	// Compile, unless nil, makes the Extractor at the phase's first step, so that it takes no device memory before.
 	Compile func() (*statistics.Extractor, error)
 	// Missing returns those of a unit's images that the next step reads and no cache holds.
 	Missing func(images []uint32) []uint32
-	// Example, unless nil, is Worker.Example.
+	// Example, unless nil, supplies the Extractor's input instead of the bare pixels. Set it to Worker.Example.
 	Example func(image, copy int) statistics.Example
-	// Compute, unless nil, takes the place of the Extractor's vectors. It reports the images that are done.
+	// Compute, unless nil, computes the vectors instead of the Extractor. It calls reached for each image that is done.
 	Compute func(ctx context.Context, images []uint32, reached func(image int)) ([][]float32, error)
 
 	vectors map[int][]float32
@@ -52,13 +52,14 @@ func (p *Prefetcher) Drop() {
 	p.Extractor = nil
 }
 
-// Prefetched is a missing image's vector. It is wiped once its unit is summed.
+// Prefetched returns the vector of an image that Missing named. The vector is wiped once its unit is summed.
 func (p *Prefetcher) Prefetched(image int) []float32 { return p.vectors[image] }
 
 type progressKey struct{}
 
-// WithProgress has a Prefetcher report 0 when a step begins, and then the share of the step's images that it
-// has reached, from any goroutine. Exact shares tell the number of images, so they must not be shown.
+// WithProgress returns a context under which a Prefetcher calls report: with 0 when a step begins, and then with the
+// share of the step's images that it has reached, from any goroutine. Exact shares reveal the number of images, so they
+// must not be shown.
 func WithProgress(ctx context.Context, report func(share float64)) context.Context {
 	return context.WithValue(ctx, progressKey{}, report)
 }
@@ -87,7 +88,8 @@ func (p *Prefetcher) Accumulate(ctx context.Context, step uint64, key [32]byte, 
 	return nil
 }
 
-// prefetch computes what the first n units are missing.
+// prefetch computes the missing vectors of the first units in ids, about PrefetchImages at most. It returns how many
+// units that covers.
 func (p *Prefetcher) prefetch(ctx context.Context, ids []uint32, reached func(units float64)) (n int, _ error) {
 	var missing []uint32
 	for ; n < len(ids) && len(missing) < PrefetchImages; n++ {
@@ -109,7 +111,7 @@ func (p *Prefetcher) prefetch(ctx context.Context, ids []uint32, reached func(un
 	return n, err
 }
 
-// ExtractBy is Compute by an extractor, which may be nil if there are no images.
+// ExtractBy does the work of Compute with the extractor e, which may be nil if there are no images.
 func (p *Prefetcher) ExtractBy(ctx context.Context, e *statistics.Extractor, images []uint32, reached func(image int)) ([][]float32, error) {
 	if len(images) == 0 {
 		return nil, nil

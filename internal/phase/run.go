@@ -33,9 +33,10 @@ type Run struct {
 	Opener     task.Opener        // of a direct run's classifier
 	Phases     []Phase            // those added so far
 	Fixed      []float64          // the ε of each phase that Method.Fixed names
-	// SelectByFirstImage makes a guide without a pilot thin units by their first image, and not by their coins.
+	// SelectByFirstImage makes a guide without a pilot choose the units that it reads by their first image instead of
+	// their Coins. Only runs that began that way have it.
 	SelectByFirstImage bool
-	EndedAt            int // the images of a sampling that was ended early; else 0
+	EndedAt            int // the number of images at which the sampling was ended early; else 0
 }
 
 // SyntheticImages is how many images the run hands out.
@@ -50,7 +51,8 @@ func (r *Run) Add(m Method) error {
 	return err
 }
 
-// SmallReserve is the reserve of a phase of few steps, whose price plan.DefaultReserve would double.
+// SmallReserve is the number of spare charges, for steps lost in a crash, of a phase with few steps.
+// plan.DefaultReserve would double such a phase's cost.
 const SmallReserve = 1
 
 // Adjacency says which data sets the run's ε compares.
@@ -61,7 +63,7 @@ func (r *Run) Adjacency() account.Adjacency {
 	return account.AddRemove
 }
 
-// Calibrate is the noise multiplier at which so many releases on all units cost epsilon.
+// Calibrate returns the noise multiplier at which the given number of releases on all units costs epsilon.
 func (r *Run) Calibrate(epsilon float64, charges int) (float64, error) {
 	return account.Calibrate(epsilon, r.Spec.Privacy.Delta, 1, charges, nil, r.Adjacency())
 }
@@ -90,7 +92,7 @@ func (r *Run) Baselines() bool {
 	return r.Spec.Data.Public && r.Spec.Evaluate.Baselines && len(r.Spec.Evaluate.Classifiers) > 0
 }
 
-// Counted is the word for what the nominal size counts.
+// Counted returns the word for what data.nominal_size counts: "units" or "images".
 func (r *Run) Counted() string {
 	if r.Spec.Data.Grouped() {
 		return "units"
@@ -98,7 +100,7 @@ func (r *Run) Counted() string {
 	return "images"
 }
 
-// Units is a count of what the nominal size counts, for people.
+// Units formats a count with the word from Counted, such as "1,200 images".
 func (r *Run) Units(n int) string { return terminal.Grouped(n) + " " + r.Counted() }
 
 // Step times a task on its first n units, with the parameters that it has.
@@ -124,9 +126,9 @@ func (r *Run) Timed(n statistics.Network, shape device.Shape) func(context.Conte
 	}
 }
 
-// Subsampled calibrates so many steps to cost epsilon. Each takes all units or, where there are more than
-// batch, a Poisson sample of about that size. Its contributions have a norm of 1, and dim gives their
-// length for the units of a step over its noise multiplier.
+// Subsampled returns a mechanism whose steps cost epsilon together. Each step reads all units or, if there are more
+// than batch, a Poisson sample of about that size. Contributions have a norm of 1. dim chooses their length, given the
+// signal: the units of a step divided by the noise multiplier.
 func (r *Run) Subsampled(name string, epsilon float64, steps, batch int, dim func(signal float64) int) (plan.Mechanism, error) {
 	batch = min(batch, r.Spec.Nominal())
 	q := float64(batch) / float64(r.Spec.Nominal())

@@ -2,7 +2,7 @@ package phase
 
 import "errors"
 
-// Models are the files of what is tested on the held-out units. Those that the run lacks are nil.
+// Models are the files of the models that are tested on the held-out units. A model that the run lacks is nil.
 type Models struct{ Segmenter, Probe, Classifier []byte }
 
 // Parameters joins them for the workers.

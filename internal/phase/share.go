@@ -15,16 +15,17 @@ func (r *Run) ReleasedNoise(epsilon float64) (float64, error) {
 	return noise * r.ExcessNoise(), err
 }
 
-// MuSquared is that of the Gaussian mechanism which costs epsilon.
+// MuSquared returns the μ² of the Gaussian mechanism that costs epsilon.
 func (r *Run) MuSquared(epsilon float64) (float64, error) {
 	noise, err := r.Calibrate(epsilon, 1)
 	return 1 / (noise * noise), err
 }
 
-// ShareEpsilon is what a phase costs by itself that has a share of the μ² which the run's Fixed phases leave.
+// ShareEpsilon converts a phase's share of μ² into the ε that the phase costs by itself. The share is of what is left
+// of the run's μ² after the phases in r.Fixed.
 func (r *Run) ShareEpsilon(share float64) (float64, error) {
-	const least = 0.01 // then the run says which phase to make cheaper
-	const most = 0.99  // of all shares together; a program may set one and take the other from init
+	const least = 0.01 // of the total, even if r.Fixed takes all; the run then says which phase to make cheaper
+	const most = 0.99  // the limit of all shares together; a script may raise one share and keep init's others
 	total, err := r.MuSquared(r.Spec.Privacy.Epsilon)
 	left := total
 	for i := 0; i < len(r.Fixed) && err == nil; i++ {

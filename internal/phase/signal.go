@@ -6,13 +6,13 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 )
 
-// ClassSignal is that of a Forecast for a mechanism of any number of steps: its noise counts as if the
-// same budget were spent in the 12 charges for which the verdict's thresholds were found.
+// ClassSignal returns Forecast.ClassSignal for a mechanism with any number of steps. The verdict's thresholds were
+// found for 12 charges, so the noise is rescaled as if the same budget were spent in 12.
 func (r *Run) ClassSignal(m plan.Mechanism) float64 {
 	return r.Batch(m) / float64(len(r.Classes)) / m.Total().NoiseMultiplier() * math.Sqrt(float64(m.Charges())/12)
 }
 
-// Signal is the units of a step over the noise multiplier of all steps together.
+// Signal returns the units of a step divided by the noise multiplier of the mean of all steps.
 func (r *Run) Signal(m plan.Mechanism) float64 {
 	return r.Batch(m) / m.Total().NoiseMultiplier() * math.Sqrt(float64(m.Steps))
 }

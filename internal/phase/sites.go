@@ -9,7 +9,7 @@ import (
 // A phase knows nothing of sites. Its Task and its Learner get plan.Mechanism.Total, and so see a joint
 // run as that of one site with everybody's units. The methods here let it choose its sizes likewise.
 
-// Shared is m as the run has it: in a joint run with shared noise.
+// Shared returns m with its noise shared among the sites of a joint run. In a run of one site it returns m itself.
 func (r *Run) Shared(m plan.Mechanism) (plan.Mechanism, error) {
 	if s := r.Spec.Sites; s != nil {
 		return m.Shared(len(s.Roster), s.Trusted)

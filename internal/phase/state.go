@@ -53,7 +53,7 @@ func (f Fields) SetState(state []byte) error {
 	return nil
 }
 
-// AppendSection puts its length before it.
+// AppendSection appends a section to dst, preceded by its length.
 func AppendSection(dst, section []byte) []byte {
 	return append(binary.LittleEndian.AppendUint32(dst, uint32(len(section))), section...)
 }

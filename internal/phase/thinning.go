@@ -8,7 +8,7 @@ import (
 // Coins have a number in [0, 1) for each unit, which is a hash of all its images and depends on no other unit.
 type Coins []float64 // by image
 
-// Coins are independent for different purposes.
+// Coins returns the coins of the worker's units. Coins for different purposes are independent.
 func (w *Worker) Coins(purpose string) Coins {
 	coins := make(Coins, w.Data.Len())
 	for unit, coin := range dataset.Coins([]byte(purpose), w.Data, w.Units) {
@@ -19,14 +19,15 @@ func (w *Worker) Coins(purpose string) Coins {
 	return coins
 }
 
-// Of takes any of a unit's images.
+// Of returns the coin of the unit that has these images.
 func (c Coins) Of(images []uint32) float64 { return c[images[0]] }
 
-// Thinning is the fraction of the units that a mechanism passes through an encoder. It caps their signal over the noise, and
-// not their number: a Poisson sample of a fixed number would shrink as the data grow.
+// Thinning returns the fraction of the units that a mechanism passes through an encoder. It caps the ratio of signal to
+// noise, and not the number of units: with a fixed number, a step's Poisson sample of them would shrink as the data set
+// grows.
 func (r *Run) Thinning(m plan.Mechanism) float64 {
-	// The guide's encoder reads units up to this effective size for each unit of ε, where ε counts as at least the second value.
-	// Source: what 32,000 units give at ε = 10.
+	// The guide's encoder reads units until Signal reaches signalPerEpsilon times ε, where ε counts as at least
+	// minEpsilon. Source: what 32,000 units give at ε = 10.
 	const signalPerEpsilon, minEpsilon = 5300, 10
 	signal := signalPerEpsilon * max(r.Spec.Privacy.Epsilon, minEpsilon) * max(1, 1/m.Total().NoiseMultiplier()) // with hardly any noise, a mean still needs units
 	return min(1, signal/r.Signal(m))

@@ -9,10 +9,10 @@ import (
 	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
-// A unit's vector has a row for each group and a tail. A row holds the group's values, its share of the
-// unit's images times the clipping factor, and that share itself. The tail holds 1 and the logarithm of the
-// unit's norm over the radius. The squares of these five weights sum to less than 1.
-// Source: a choice that leaves the values 85 % of the squared norm.
+// A unit's vector has a row for each group, and a tail. A row has three parts: the group's values, the group's share of
+// the unit's images times the clipping factor, and that share itself. The tail has two: 1, and log(the unit's norm /
+// the radius). These are the weights of the five parts; their squares sum to less than 1. Source: a choice that leaves
+// the values 85 % of the squared norm.
 const (
 	valueWeight, factorWeight, shareWeight = 0.92, 0.27, 0.14
 	unitWeight, logNormWeight              = 0.12, 0.2
@@ -25,8 +25,8 @@ func Dim(groups, width int) int { return groups*(width+2) + 2 }
 // values, they are not biased toward zero.
 type Means struct {
 	Groups, Width int
-	Sigma         float32 // of the noise in a sum
-	Margin        float32 // the radius over the geometric mean of the units' norms
+	Sigma         float32 // the standard deviation of the noise in a sum
+	Margin        float32 // the radius divided by the geometric mean of the units' norms
 	*Totals
 }
 
@@ -34,25 +34,25 @@ type Means struct {
 type Totals struct {
 	Radius  float32
 	Steps   float32
-	Squares float32   // of the steps' radii
-	Rows    []float32 // as in a sum, and perhaps longer
+	Squares float32   // the sum of the steps' squared radii
+	Rows    []float32 // laid out like the rows of a sum; may be longer
 }
 
-// Reset starts other means.
+// Reset clears the totals, to estimate new means from this radius on.
 func (t *Totals) Reset(radius float32) {
 	clear(t.Rows)
 	t.Radius, t.Steps, t.Squares = radius, 0, 0
 }
 
-// Fields are its part of a phase.Fields.
+// Fields returns the totals as entries of a phase.Fields.
 func (t *Totals) Fields() []any { return []any{&t.Radius, &t.Steps, &t.Squares, t.Rows} }
 
 func (m Means) row(vector []float32, group int) []float32 {
 	return vector[group*(m.Width+2):][:m.Width+2]
 }
 
-// Contribute writes a unit's vector into dst, which is zero. add must call row once for its image's
-// group, and add the image's values to the result.
+// Contribute writes a unit's vector into dst, which must be zero. It calls add for each of the unit's images. add must
+// call row once, with the image's group, and add the image's values to the slice that row returns.
 func (m Means) Contribute(dst *clip.Vector, images []uint32, add func(image int, row func(group int) []float32)) {
 	var rows [][]float32
 	for _, image := range images {
@@ -85,8 +85,8 @@ func (m Means) Contribute(dst *clip.Vector, images []uint32, add func(image int,
 // Add takes a noised sum, and moves the radius (Andrew et al. 2021) as far as the noise allows.
 func (m Means) Add(sum []float32) { m.AddDivided(sum, 1) }
 
-// AddDivided is Add for a sum in which each group has so many consecutive rows. Their noises add up, so it counts as
-// that fraction of a step.
+// AddDivided is Add for a sum in which each group is split into parts consecutive rows. Their noises add up, so the sum
+// counts as 1/parts of a step.
 func (m Means) AddDivided(sum []float32, parts int) {
 	n := float32(parts)
 	for part := range m.Groups * parts {
@@ -116,6 +116,6 @@ func (m Means) Mean(from, to int) (mean []float32, noise float32) {
 		linalg.AddScaled(mean, 1, m.row(m.Rows, group))
 	}
 	sigma := float32(m.Sigma * linalg.Sqrt(float32(to-from)))
-	weight := max(mean[m.Width], 2*sigma*linalg.Sqrt(m.Steps)/factorWeight, 1e-3) // a smaller one is noise
+	weight := max(mean[m.Width], 2*sigma*linalg.Sqrt(m.Steps)/factorWeight, 1e-3) // a smaller weight would be mostly noise
 	return linalg.Scaled(1/weight, mean[:m.Width]), sigma * linalg.Sqrt(m.Squares) / (valueWeight * weight)
 }

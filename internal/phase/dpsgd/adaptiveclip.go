@@ -23,20 +23,19 @@ type adaptiveClip struct {
 	quantile, rate float64 // γ and η
 	low, high      float64 // limits of C, public
 
-	// adam is corrected for the noise of its second moment, whose variance moves
-	// with C; nil where the optimizer does not do that. noise and weight are the
-	// sums of the steps' variances and of ones that have the weights of the
-	// squared gradients in the second moment.
+	// adam is the optimizer if it subtracts the noise's variance from its second moment (dp-adam), and else nil. That
+	// variance changes with C, so it is averaged like the squared gradients: noise is the exponentially weighted sum of
+	// the steps' variances, and weight is the sum of the weights.
 	adam          *optim.Adam
 	beta2         float64
 	noise, weight float64
 }
 
 const (
-	// clipReach is how far from finetune.clip the norm may go, either way.
+	// The clipping norm stays within a factor of clipReach of finetune.clip.
 	clipReach = 0x1p20
-	// mostLogStep bounds the change of log C in a step: a noise many times as
-	// large as a share is a sign of a batch too small to tell anything.
+	// mostLogStep bounds the change of log C in one step. A released share far outside [0, 1] only shows that the batch
+	// is too small for the noise.
 	mostLogStep = 1
 )
 
@@ -47,10 +46,9 @@ func newAdaptiveClip(f config.Finetune, adam *optim.Adam) *adaptiveClip {
 	}
 }
 
-// AbsentShare is the share of clipped gradients that units count with which are
-// declared and not there: with adaptive clipping the one that it wants, so that they
-// do not move the norm. Were they unclipped ones, a norm below all gradients might
-// fall for ever.
+// AbsentShare returns the fraction with which a missing unit counts as clipped. Units are missing if data.nominal_size
+// declares more than there are. With adaptive clipping the fraction is the target share of clipped gradients, so that
+// missing units do not move the norm. If they counted as unclipped, a norm below all gradients might keep falling.
 func AbsentShare(f config.Finetune) float64 {
 	if f.AdaptiveClip.Quantile == 0 {
 		return 0
@@ -58,8 +56,8 @@ func AbsentShare(f config.Finetune) float64 {
 	return 1 - f.AdaptiveClip.Quantile
 }
 
-// next is the norm after a step with this one, whose released share of clipped
-// gradients is given. Its bits are the same on every machine.
+// next returns the clipping norm of the next step, given this step's norm and its released share of clipped gradients.
+// Its bits are the same on every machine.
 func (a *adaptiveClip) next(norm, clipped float64) float64 {
 	unclipped := 1 - clipped
 	step := float64(-a.rate * (unclipped - a.quantile))
@@ -67,8 +65,7 @@ func (a *adaptiveClip) next(norm, clipped float64) float64 {
 	return math.Min(math.Max(float64(norm*fmath.Exp(step)), a.low), a.high)
 }
 
-// correct tells adam the variance of the noise in its second moment once the
-// step with mechanism m is in it.
+// correct adds the noise of a step with mechanism m to the average, and passes the new variance to adam.
 func (a *adaptiveClip) correct(m plan.Mechanism) error {
 	if a.adam == nil {
 		return nil
@@ -79,9 +76,8 @@ func (a *adaptiveClip) correct(m plan.Mechanism) error {
 	return setNoise(a.adam, a.noise/a.weight)
 }
 
-// noiseFloor keeps dp-adam's second moment above this share of the noise's
-// variance, where the difference of the two is mostly noise itself: steps grow
-// by at most 1/√noiseFloor over adam's.
+// noiseFloor is the least second moment of dp-adam, as a share of the noise's variance. Below that, the moment minus
+// the variance is mostly noise itself. Steps are thus at most 1/√noiseFloor times as large as adam's.
 const noiseFloor = 0.05
 
 // setNoise makes adam a dp-adam for noise of this variance.

@@ -18,7 +18,7 @@ type curve struct {
 	absent          float64 // AbsentShare, not part of the state
 }
 
-// curveDecay is the weight of a step in the smoothed loss against the next one.
+// curveDecay is the factor by which a step's weight in the smoothed loss falls with each later step.
 const curveDecay = 0.9
 
 // add takes in a step's released sum (m.Dim integers) and the norm of its mean
@@ -48,7 +48,7 @@ type Stats struct {
 	ClipNorm float64 `json:"clip_norm,omitempty"`
 }
 
-// Stats are those of the last step.
+// Stats returns the statistics of the last step.
 func (l *Learner) Stats() (t Stats) {
 	c := l.curve
 	t.UpdateNorm = c.updateNorm

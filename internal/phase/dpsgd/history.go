@@ -7,11 +7,11 @@ import (
 	"slices"
 )
 
-// history holds the Stats of each step, nil where they are unknown. It is not part of the learner's
-// state: checkpoints carry it beside that, so that a replica that missed steps draws the same curve.
+// history holds the Stats of each step, or nil where they are unknown. It is not part of the learner's state.
+// Checkpoints carry it in a section of its own, so that a replica that missed steps draws the same curve.
 type history struct {
 	steps []*Stats
-	// encoded has the lines of the first so many steps, so that a checkpoint encodes only the new ones.
+	// encoded caches the JSON of steps[:lines], so that a checkpoint encodes only the new steps.
 	encoded []byte
 	lines   int
 }
@@ -22,7 +22,7 @@ type historyLine struct {
 	Stats
 }
 
-// set takes a step in, counted from 1. It may come again, with another sum.
+// set records a step, counted from 1. A step may be set again, with the Stats of another sum.
 func (h *history) set(step int, t Stats) {
 	for len(h.steps) < step {
 		h.steps = append(h.steps, nil)
@@ -32,7 +32,7 @@ func (h *history) set(step int, t Stats) {
 	}
 }
 
-// StatsAt are those of a step, counted from 1; nil if they are unknown, or l is nil.
+// StatsAt returns the statistics of a step, counted from 1. It returns nil if they are unknown or l is nil.
 func (l *Learner) StatsAt(step int) *Stats {
 	if l == nil || step > len(l.history.steps) {
 		return nil
@@ -54,7 +54,7 @@ func (h *history) encode() ([]byte, error) {
 	return slices.Clip(h.encoded), nil
 }
 
-// decode takes in what encode wrote of a phase of so many steps.
+// decode reads what encode wrote. steps is the length of the phase.
 func (h *history) decode(data []byte, steps int) error {
 	for lines := json.NewDecoder(bytes.NewReader(data)); lines.More(); {
 		var l historyLine

@@ -47,7 +47,7 @@ type Learner struct {
 	adaptive  *adaptiveClip // nil: the clipping norm stays
 }
 
-// NewLearner is one before its first step.
+// NewLearner returns a learner that has taken no step.
 func NewLearner(f config.Finetune, m plan.Mechanism, model Model) (*Learner, error) {
 	l := &Learner{mechanism: m, model: model, Weights: model.Start, gradient: make([]float32, m.GradientDim())}
 	l.curve.absent = AbsentShare(f)
@@ -79,8 +79,8 @@ func NewLearner(f config.Finetune, m plan.Mechanism, model Model) (*Learner, err
 	return l, err
 }
 
-// Sections of a checkpoint that Python reads, too: the moving average, which is
-// what share/ gets at the end, the weights under it, and what the steps so far told.
+// The sections of a checkpoint that Python reads too: the moving average of the weights, which share/ gets at the end;
+// the weights themselves; and the training curve.
 const (
 	averageSection = "average.safetensors"
 	weightsSection = "weights.safetensors"
@@ -134,7 +134,8 @@ func (l *Learner) Apply(step uint64, noised []int32) error {
 	return l.average.Update(l.Weights)
 }
 
-// step moves the weights. An optimizer's step is linear in its rate, so the group's is stretched.
+// step moves the weights. An optimizer's step is linear in its rate, so scaling the Group's change by RateScale is the
+// same as scaling its rate.
 func (l *Learner) step(rate float32) error {
 	g := l.model.Group
 	group := l.Weights[g.Offset : g.Offset+g.Len]

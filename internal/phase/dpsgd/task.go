@@ -19,8 +19,8 @@ type Task struct {
 	*task.Gradient
 	compile func() error
 	fitted  func() device.Device
-	workers int     // that share a step
-	speed   float64 // when it was last dropped
+	workers int     // how many workers share a step
+	speed   float64 // as measured before the last Drop
 }
 
 // NewTask compiles a list. setup loads the weights and says how examples are fed.
@@ -43,7 +43,7 @@ func NewTask(spec *config.RunSpec, m plan.Mechanism, w *phase.Worker, build func
 		if err := setup(g, list); err != nil {
 			return err
 		}
-		debug.FreeOSMemory() // what compiling left, before the streams take their memory
+		debug.FreeOSMemory() // return the compiler's garbage before the streams take their memory
 		if err = g.Prepare(); err == nil {
 			t.Gradient = g
 		}
@@ -52,8 +52,8 @@ func NewTask(spec *config.RunSpec, m plan.Mechanism, w *phase.Worker, build func
 	return t, t.compile()
 }
 
-// Fitted has lanes for a worker's share of a Poisson sample of three deviations above the nominal batch. A larger
-// one takes another group.
+// Fitted returns the device with enough lanes for one worker's share of a Poisson sample that is three standard
+// deviations above the nominal batch. A larger sample takes one more pass.
 func Fitted(dev device.Device, spec *config.RunSpec, workers, threads int) device.Device {
 	if spec.Workers.MicroBatch > 0 {
 		return device.Fit(dev, spec.Workers.MicroBatch)
@@ -62,7 +62,7 @@ func Fitted(dev device.Device, spec *config.RunSpec, workers, threads int) devic
 	return device.Spread(dev, (batch+int(3*math.Sqrt(float64(batch)))+workers-1)/workers, 1, threads)
 }
 
-// Divide implements worker.Divider. The next parameters bring the lanes for it.
+// Divide implements worker.Divider. The lanes are fitted to the new share when the next parameters arrive.
 func (t *Task) Divide(workers int) { t.workers = workers }
 
 // SetParameters implements worker.Task.
@@ -97,7 +97,7 @@ func (t *Task) Drop() {
 	}
 }
 
-// Mechanism is that of the config's DP-SGD on dim parameters, at a noise multiplier.
+// Mechanism returns the mechanism of the config's DP-SGD on dim parameters, with the noise multiplier noise.
 func Mechanism(name string, spec *config.RunSpec, dim int, noise float64) (plan.Mechanism, error) {
 	f := spec.Finetune
 	s := plan.Spec{

@@ -25,13 +25,14 @@ type Model struct {
 // Rank is the number of regressors: an attribute's indicators sum to one.
 func Rank(s attributes.Schema) int { return s.Indicators() - len(s) }
 
-// Fits checks a schema that was read from a file of this many values.
+// Fits reports whether a schema that was read from a file is plausible: its model must fit into the file's number of
+// values.
 func Fits(s attributes.Schema, classes, dim, values int) bool {
 	empty := func(a attributes.Attribute) bool { return len(a.Values) == 0 }
 	return !slices.ContainsFunc(s, empty) && s.Indicators() <= attributes.MaxIndicators && classes*s.Indicators()+Rank(s)*dim <= values
 }
 
-// Check refuses a generator that draws other attributes than a file has effects of.
+// Check returns an error if the generator draws other attributes than those of s, whose effects a file holds.
 func Check(s attributes.Schema, g *sampler.Generator) error {
 	same := func(a, b attributes.Attribute) bool { return a.Name == b.Name && slices.Equal(a.Values, b.Values) }
 	if a, ok := sampler.First[sampler.Attributer](g); len(s) > 0 && !(ok && slices.EqualFunc(a.Table().Schema, s, same)) {
@@ -40,7 +41,7 @@ func Check(s attributes.Schema, g *sampler.Generator) error {
 	return nil
 }
 
-// New is for vectors of dim values.
+// New returns a zero model of vectors with dim values.
 func New(s attributes.Schema, classes, dim int) *Model {
 	n, rank := s.Indicators(), Rank(s)
 	return &Model{s, rank, dim, make([]float32, classes*n), make([]float32, rank*n), make([]float32, rank*dim)}
@@ -49,7 +50,7 @@ func New(s attributes.Schema, classes, dim int) *Model {
 // Empty reports that there is nothing to regress on.
 func (m *Model) Empty() bool { return m.rank == 0 }
 
-// Tensors share the model's memory.
+// Tensors returns the model's arrays for a file. They share its memory.
 func (m *Model) Tensors(prefix string) []safetensors.Tensor {
 	if m.Empty() {
 		return nil

@@ -10,18 +10,20 @@ import (
 	"github.com/dploda/dploda/internal/phase"
 )
 
-// An image adds the outer product of its regressors with its residual and with themselves. Clipping weights rare rows
-// down. Since it weights both products alike, it does not shrink their effects.
+// Each image contributes two outer products: its regressors with its residual, and its regressors with themselves.
+// Clipping weights rare combinations of attributes down. It weights both products alike, so it does not shrink their
+// effects.
 
-// gramWeight is that of the regressors beside the residual, relative to its typical norm.
-// Source: trials on the labelled sets of tools/suite.py.
+// gramWeight scales the second product against the first, in units of a typical residual's norm. Source: trials on the
+// labelled sets of tools/suite.py.
 const gramWeight = 0.35
 
 // Width is the number of values that an image adds.
 func Width(s attributes.Schema, dim int) int { return Rank(s) * (dim + Rank(s)) }
 
-// SetDesign makes the regressors the attributes' principal components, at a mean squared norm of about 1. They are half
-// whitened: wholly, attributes that follow from others would take as much of the norm as those that vary.
+// SetDesign makes the regressors the attributes' principal components, at a mean squared norm of about 1. They are only
+// half whitened. Fully whitened, an attribute that follows from others would take as much of the norm as one that
+// varies freely.
 func (m *Model) SetDesign(c *phase.Coordinator) error {
 	const minVariance = 0.01
 	if m.Empty() {
@@ -44,7 +46,7 @@ func (m *Model) SetDesign(c *phase.Coordinator) error {
 	return nil
 }
 
-// Add adds an image's values to dst. norm is that of a typical residual.
+// Add adds an image's two products to dst. norm is the norm of a typical residual.
 func (m *Model) Add(dst []float32, class int, row attributes.Row, residual []float32, norm float32) {
 	z, gram := m.regressors(class, row), dst[len(m.Weights):]
 	for j, v := range z {
@@ -53,7 +55,7 @@ func (m *Model) Add(dst []float32, class int, row attributes.Row, residual []flo
 	}
 }
 
-// Solve sets the weights from a noised mean of those values, which it overwrites.
+// Solve sets the weights from a noised mean of the vectors that Add writes. It overwrites mean.
 func (m *Model) Solve(mean []float32, noise, norm float32, s shrinkage.Structure) {
 	const minRidge, maxStretch = 1e-3, 2
 	products, n := mean[:len(m.Weights)], m.rank

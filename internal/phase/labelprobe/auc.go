@@ -35,12 +35,14 @@ func (s stratum) weight() float64 {
 // mannWhitney compares each positive unit with each negative one of its stratum.
 type mannWhitney struct {
 	strata []stratum
-	// repeats is in how many strata a pair of units is: 2 where each value has a target of its own.
+	// repeats is the number of strata in which each pair of units appears: 2 where each value has a target of its own,
+	// and else 1.
 	repeats float64
 }
 
-// sum adds a value for each pair, by whether the positive's score is lower, equal or higher. The noise
-// does not bias it. Its standard error, of noise and Poisson sampling, is by the delta method.
+// sum adds lower, equal or higher for each pair, depending on how the positive unit's score compares with the negative
+// one's. The privacy noise does not bias the sum. The standard error covers noise and Poisson sampling, by the delta
+// method.
 func (m mannWhitney) sum(lower, equal, higher float64) (sum, standardError float64) {
 	values, variance := [...]float64{lower, equal, higher}, 0.
 	for _, s := range m.strata {
@@ -98,21 +100,21 @@ func (m mannWhitney) aboveChance() bool {
 		pairs := max(total(s.counts[positive]).units, 0) * max(total(s.counts[negative]).units, 0)
 		variance += m.repeats * s.weight() * s.weight() * pairs * (units + 1) * (1 - ties) / 12
 	}
-	sum, noise := mannWhitney{strata: m.strata}.sum(-0.5, 0, 0.5) // without repeats, its error has no sampling
+	sum, noise := mannWhitney{strata: m.strata}.sum(-0.5, 0, 0.5) // with repeats at 0, the error is that of the noise alone
 	return sum > significance*math.Sqrt(variance+noise*noise)
 }
 
-// reaches compares the AUC with a value, however uncertain it is.
+// reaches reports whether the estimated AUC is at least auc, ignoring its error.
 func (m mannWhitney) reaches(auc float64) bool {
 	sum, _ := m.sum(-auc, 0.5-auc, 1-auc)
 	return sum >= 0
 }
 
-// below leaves the ties out. If real images are so unlike synthetic ones that all fall into one
-// bin, that is no evidence against a label.
+// below tests that the AUC is less than auc, leaving ties out. If real images are so unlike synthetic ones that all
+// fall into one bin, that is no evidence against a label.
 func (m mannWhitney) below(auc float64) bool { return m.significant(auc, 0, auc-1) }
 
-// auc is nil unless the number of pairs stands clear of its error.
+// auc returns the estimate, or nil if the number of pairs is not significantly above zero.
 func (m mannWhitney) auc() *section.AUC {
 	if !m.significant(1, 1, 1) {
 		return nil

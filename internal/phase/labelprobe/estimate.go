@@ -17,10 +17,11 @@ const (
 	weak       = 0.6
 )
 
-// The shares of a synthetic label's variance within the classes, below which the class all but fixes it, or tells of it.
+// Thresholds on the share of a synthetic label's variance that remains within the classes. Below determined, the class
+// all but fixes the label; below related, the class says something about it.
 const determined, related = 0.1, 0.8
 
-// Measure is Estimate without noise, and by images. Its result is as private as they are.
+// Measure is like Estimate, but counts single images and adds no noise. Its result is as private as the images.
 func (p *Probe) Measure(ctx context.Context, images dataset.Dataset, row func(image int) attributes.Row) (section.Labels, error) {
 	histograms := make([]float32, p.Dim())
 	for i := 0; i < images.Len() && ctx.Err() == nil; i++ {
@@ -67,8 +68,8 @@ func (p *Probe) Estimate(histograms []float64, norm, sigma float64) (labels sect
 	return labels
 }
 
-// strata are a target's: one for each class, by the probe's scores, and one in which a unit's score
-// is the target's frequency in its class.
+// strata returns the strata of a target. classes has one for each class, with the probe's scores. In all, a unit's
+// score is the target's frequency in the unit's class, which measures guessing from the class alone.
 func (p *Probe) strata(target int, counts []count, sizes []float64) (classes []stratum, all stratum) {
 	upperEdges := append(edges[:], math.MaxFloat32)
 	for k, size := range sizes {
@@ -84,7 +85,7 @@ func (p *Probe) strata(target int, counts []count, sizes []float64) (classes []s
 	return classes, all
 }
 
-// judge gives a label its verdict. It was learned if the probe found it in the synthetic images.
+// judge gives a label its verdict. learned says whether the probe found the label in the synthetic images.
 func judge(name string, within, between mannWhitney, learned bool) section.Label {
 	l := section.Label{Name: name, Verdict: section.TooFewUnits, ByClass: between.auc()}
 	if learned {

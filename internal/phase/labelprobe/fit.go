@@ -64,7 +64,7 @@ func (s Spec) Fit(ctx context.Context, images dataset.Dataset, row func(image in
 	return safetensors.Encode(p.tensors(), map[string]string{"format": format})
 }
 
-// centre subtracts the class means from the rows, and returns them.
+// centre subtracts the class means from the rows, and returns the means.
 func centre(rows [][]float32, width int, class func(int) int, sizes []float32) [][]float32 {
 	means := slices.Collect(slices.Chunk(make([]float32, len(sizes)*width), width))
 	for i, r := range rows {
@@ -137,7 +137,7 @@ func (p *Probe) solve(inverse *mat.Dense, x, y [][]float32) (solution *mat.Dense
 	return solution, explained
 }
 
-// crossProduct is aᵀx, where a has so many columns.
+// crossProduct returns aᵀx. columns is the width of a.
 func crossProduct(a, x [][]float32, columns int) *mat.Dense {
 	const block = 64 // rows of x that stay in the cache
 	product, sum, column := mat.NewDense(columns, dimensions, nil), make([]float32, dimensions), make([]float32, block)

@@ -7,7 +7,7 @@ import (
 	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
-// edges divide the scores. More bins would have fewer ties, and more noise.
+// edges are the boundaries of the scores' bins. More bins would have fewer ties, and more noise.
 var edges = [...]float32{-1.2, -0.4, 0.4, 1.2}
 
 const bins = len(edges) + 1

@@ -17,7 +17,7 @@ const File = "probe.safetensors"
 // format also fixes the random features.
 const format = "dploda label probe 1"
 
-// A target is one value of an attribute against its other values. Two values need only one.
+// A target is one value of an attribute against its other values. An attribute with two values needs only one target.
 type target struct{ attribute, value int }
 
 func targetsOf(schema attributes.Schema) (targets []target) {
@@ -38,7 +38,7 @@ type Spec struct {
 	Shape   device.Shape
 }
 
-// For is the Spec of a run's probe.
+// For returns the Spec of a run's probe.
 func For(r *phase.Run) Spec { return Spec{r.Attributes, len(r.Classes), r.Base.Codec().Image} }
 
 // A Probe gives an image a score for each target. On synthetic images the scores have mean 0 in

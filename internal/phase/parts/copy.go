@@ -13,8 +13,8 @@ type Source func(visit func(index int, image []uint8, labels []float32) error) e
 // copiedBytes is the size of the parts that Copy stores.
 const copiedBytes = 16 << 20
 
-// Copy stores every cohort of which the source has all images. It removes nothing from the store, and
-// needs no Scan, so the source may be another set there.
+// Copy stores every cohort of which the source has all images. It removes nothing from the store and needs no Scan, so
+// the source may be another set in the same store.
 func (s *Images) Copy(ctx context.Context, source Source) error {
 	s.reset()
 	cohortOf, arrived := make([]int, s.Len()), make([]int, s.cohorts())
@@ -62,8 +62,8 @@ func (s *Images) Copy(ctx context.Context, source Source) error {
 	return flush()
 }
 
-// All is the Source of the stored images. Where parts overlap the first counts, since another kind of
-// device rounds differently.
+// All is the Source of the stored images. Where parts overlap it takes the earlier part, since two device types may
+// have rounded an image differently.
 func (s *Images) All(visit func(index int, image []uint8, labels []float32) error) error {
 	next := 0
 	for _, first := range slices.Sorted(maps.Keys(s.parts)) {

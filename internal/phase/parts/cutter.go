@@ -5,7 +5,7 @@ import "time"
 // partTime is how long a part should take, any wait in a queue included.
 const partTime = 30 * time.Second
 
-// Sizes are those of a device's parts, in cohorts.
+// Sizes say how large the parts for one device are, in cohorts.
 type Sizes struct {
 	unit   int // what fills the lanes of all streams
 	most   int
@@ -13,24 +13,25 @@ type Sizes struct {
 	fits   bool // see Fitting
 }
 
-// Sizes are for a device that computes on this many streams at once, each with a group of lanes. No
-// part has more than mostImages, unless one cohort does.
+// Sizes returns the part sizes for a device with the given lanes and streams. No part has more than mostImages images,
+// unless a single cohort does.
 func (s *Images) Sizes(lanes, streams, mostImages int) Sizes {
 	group := max(1, lanes/s.CohortSize())
 	z := Sizes{unit: streams * group, most: max(1, mostImages/s.CohortSize())}
 	if z.most > group {
-		z.most -= z.most % group // a group of lanes that is not full takes as long
+		z.most -= z.most % group // a half-empty group of lanes takes as long as a full one
 	}
 	return z
 }
 
-// Fitting is for a device that fits its lanes to a part, so that a smaller part takes less time.
+// Fitting returns the sizes for a device that fits its lanes to a part, so that a smaller part takes less time.
 func (z Sizes) Fitting() Sizes {
 	z.fits = true
 	return z
 }
 
-// sharing divides so many cohorts among so many workers in equal units, if the device can fit its lanes to these.
+// sharing shrinks the unit so that the cohorts divide evenly among the workers. It changes nothing unless the device
+// fits its lanes to a part.
 func (z Sizes) sharing(cohorts, workers int) Sizes {
 	if z.fits && cohorts > 0 {
 		round := min(z.unit, z.most) * workers
@@ -41,7 +42,7 @@ func (z Sizes) sharing(cohorts, workers int) Sizes {
 	return z
 }
 
-// took takes in a part's time. Sizes double at most, since the images so far may have been cheap ones.
+// took records how long a part took. inTime at most doubles, since the images so far may have been cheap ones.
 func (z *Sizes) took(cohorts int, d time.Duration) {
 	z.inTime = int(time.Duration(cohorts) * partTime / max(d, partTime/2))
 }
@@ -53,7 +54,7 @@ type Cutter struct {
 	sizes Sizes
 }
 
-// NewCutter is for one device.
+// NewCutter returns a Cutter of the gaps for one device.
 func NewCutter(gaps []Span, sizes Sizes) *Cutter { return &Cutter{gaps, countCohorts(gaps), sizes} }
 
 // Lanes is how many lanes the cohorts of some spans take, which are drawn whole.
@@ -77,8 +78,8 @@ func (c *Cutter) Next() (batch []Span) {
 	return batch
 }
 
-// cut returns the next part, small enough for the rest to have about this many parts. They so shrink
-// toward the end, and workers finish together (guided self-scheduling).
+// cut returns the next part, which is about 1/parts of what is left. Parts thus shrink toward the end, and the workers
+// finish together (guided self-scheduling).
 func (c *Cutter) cut(z Sizes, parts int) Span { return c.take(c.size(z, parts)) }
 
 func (c *Cutter) size(z Sizes, parts int) int {
@@ -96,5 +97,5 @@ func (c *Cutter) take(cohorts int) Span {
 	return next
 }
 
-// Took takes in a batch's time.
+// Took records how long a batch from Next took.
 func (c *Cutter) Took(batch []Span, d time.Duration) { c.sizes.took(countCohorts(batch), d) }

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// partsEach is into how many parts a worker's share of the missing images is cut.
+	// partsEach is the number of parts into which a worker's share of the missing images is cut.
 	partsEach = 4
 	// underWay is how many parts a worker has, so that it does not wait while one is stored.
 	underWay = 2
@@ -31,7 +31,7 @@ type hand struct {
 	drawn, seconds float64 // both summed with decay
 }
 
-// rate is in cohorts a second; 0 before its first part.
+// rate returns the worker's cohorts per second, or 0 before it has drawn a part.
 func (h *hand) rate() float64 {
 	if h.seconds == 0 {
 		return 0
@@ -45,7 +45,7 @@ type Dealt struct {
 	For string
 }
 
-// Dealer is for workers whose parts have these sizes, by their kind of device.
+// Dealer returns a Dealer of the missing images. sizes gives the part sizes for a device type.
 func (s *Images) Dealer(sizes func(kind string) Sizes) *Dealer {
 	return &Dealer{cutter: NewCutter(s.Missing(), Sizes{}), sizes: sizes, hands: map[string]*hand{}}
 }
@@ -53,7 +53,7 @@ func (s *Images) Dealer(sizes func(kind string) Sizes) *Dealer {
 // More reports whether a part is left.
 func (d *Dealer) More() bool { return d.cutter.More() }
 
-// Deal returns the next parts of the workers that are there, which come with their kinds.
+// Deal returns the next parts. workers maps the name of each ready worker to its device type.
 func (d *Dealer) Deal(workers map[string]string) (dealt []Dealt) {
 	names := slices.Sorted(maps.Keys(workers))
 	var fastest *hand
@@ -106,7 +106,7 @@ func (d *Dealer) tooSlow(h, fastest *hand) bool {
 	return float64(h.cohorts+next)/h.rate() > float64(fastest.cohorts+max(d.cutter.left, min(fastest.sizes.unit, fastest.sizes.most)))/fastest.rate()
 }
 
-// Drawn takes in who drew a part, and in what time.
+// Drawn records which worker drew a part, and how long that took.
 func (d *Dealer) Drawn(part Dealt, by string, took time.Duration) {
 	n := part.To - part.From
 	h := d.hands[part.For]

@@ -50,7 +50,7 @@ func Ranges(indices []int) iter.Seq2[int, int] {
 	}
 }
 
-// CohortLanes is the field of Images for a generator.
+// CohortLanes returns the value of Images.CohortLanes for a generator.
 func CohortLanes(g *sampler.Generator) int {
 	if s, ok := sampler.First[sampler.Steerer](g); ok {
 		return s.CohortSize()
@@ -58,7 +58,7 @@ func CohortLanes(g *sampler.Generator) int {
 	return 1
 }
 
-// Fit is the device on which a generator draws so many images at a time.
+// Fit returns dev with its lanes fitted to drawing the given number of images at a time.
 func Fit(dev device.Device, g *sampler.Generator, images int) device.Device {
 	return device.Spread(dev, images, CohortLanes(g), g.Threads)
 }

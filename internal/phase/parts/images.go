@@ -19,11 +19,12 @@ import (
 type Images struct {
 	Store       *Store
 	Name        string          // tells the sets of a store apart
-	Fingerprint []byte          // of all that the images are a function of
+	Fingerprint []byte          // a hash of everything that the images depend on
 	Cohorts     iter.Seq[[]int] // the indices of the images that are drawn together
 	Size        int             // bytes of an image
 	LabelSize   int             // probabilities of an image
-	// NumberedPart is the size of the parts in the store that are named by their number, and not by their first image.
+	// NumberedPart is for a store whose parts are named by their number instead of their first image: it is the size of
+	// each such part.
 	NumberedPart int
 	// CohortLanes is how many lanes a cohort takes, even if the set has only some of its images.
 	CohortLanes int
@@ -31,17 +32,17 @@ type Images struct {
 	OnPart func(indices []int, pixels []uint8)
 
 	order   []int        // the indices of all images, cohort by cohort
-	starts  []int        // of each cohort in order, and then its end
-	largest int          // cohort
-	length  int          // of order, unless the set was truncated
-	needed  int          // the cohorts that have images below length
+	starts  []int        // where each cohort begins in order, and last the end of order
+	largest int          // the size of the largest cohort
+	length  int          // len(order), unless the set was truncated
+	needed  int          // the number of cohorts that have an image with an index below length
 	parts   map[int]part // by their first cohort
 }
 
 type part struct {
 	ref  checkpoint.Ref
 	to   int
-	kind string // of the device that drew it; empty if it does not say
+	kind string // the type of the device that drew it; "" if the file does not say
 }
 
 // Span is the cohorts [From, To).
@@ -73,7 +74,7 @@ func (s *Images) cohorts() int { return len(s.starts) - 1 }
 // CohortSize is the number of images in a whole cohort.
 func (s *Images) CohortSize() int { return s.largest }
 
-// Indices are those of a part's images, in the order in which it stores them.
+// Indices returns the indices of a part's images, in the order in which the part stores them.
 func (s *Images) Indices(part Span) []int { return s.order[s.starts[part.From]:s.starts[part.To]] }
 
 func (s *Images) reset() {
@@ -102,7 +103,7 @@ func (s *Images) Scan(ctx context.Context, obs watch.Observer) error {
 			return err
 		}
 	}
-	for _, gap := range s.Missing() { // which another coordinator may fill
+	for _, gap := range s.Missing() { // another coordinator may have these parts
 		for first := gap.From; first < gap.To; first = s.parts[first].to {
 			ref, found, err := s.Store.fetch(ctx, s.label(first))
 			if err != nil {
@@ -116,7 +117,7 @@ func (s *Images) Scan(ctx context.Context, obs watch.Observer) error {
 	return nil
 }
 
-// admit adds a file to the set, and reports whether it is a whole part of it.
+// admit adds a file to the set's parts, and reports whether it holds whole cohorts of this set.
 func (s *Images) admit(ref checkpoint.Ref, first int) bool {
 	pixels, _, kind, err := s.read(ref)
 	if err != nil || first < 0 || first >= s.cohorts() {
@@ -179,9 +180,9 @@ func (s *Images) Count(spans []Span) (n int) {
 	return n
 }
 
-// EarlyEnd is the size of the set if it is ended now. A set is always the first images, so that the
-// classes keep their proportions. It ends at the first gap, unless that would lose over a tenth of the
-// stored images: then it has as many as are stored, and its gaps are still to be drawn.
+// EarlyEnd returns the size of the set if the sampling ends now. A set always consists of the first images, so that the
+// classes keep their proportions. It ends at the first gap, unless that would lose over a tenth of the stored images.
+// In that case its size is the number of stored images, and the gaps below that must still be drawn.
 func (s *Images) EarlyEnd() int {
 	stored := s.Stored()
 	if gaps := s.Missing(); gaps != nil {
@@ -192,7 +193,7 @@ func (s *Images) EarlyEnd() int {
 	return stored
 }
 
-// Truncate cuts the set to its first n images. It stays stored as it was, so this is not durable.
+// Truncate cuts the set to its first n images, in memory only: the stored parts stay as they are.
 func (s *Images) Truncate(n int) {
 	s.length = n
 	for slices.Min(s.Indices(Span{s.needed - 1, s.needed})) >= n {
@@ -221,7 +222,7 @@ func (s *Images) PutFrom(ctx context.Context, kind string, span Span, pixels []u
 	return err
 }
 
-// Kinds counts the images that Each visits by the kind of device that drew them, where a part says.
+// Kinds counts the set's images by the type of the device that drew them. It skips parts that record no type.
 func (s *Images) Kinds() map[string]int {
 	drawn, next := map[string]int{}, 0
 	for _, first := range slices.Sorted(maps.Keys(s.parts)) {
@@ -234,8 +235,8 @@ func (s *Images) Kinds() map[string]int {
 	return drawn
 }
 
-// Each visits the images of a complete set by index, and returns the soft labels of all. It holds
-// one part, and the rest of the cohorts that it has begun.
+// Each visits the images of a complete set in the order of their indices, and returns the soft labels of all. It keeps
+// only one part in memory, and the later images of cohorts that it has begun.
 func (s *Images) Each(ctx context.Context, visit func(image []uint8) error) (soft []float32, _ error) {
 	if missing := s.Len() - s.Stored(); missing > 0 {
 		return nil, fmt.Errorf("%d images have not been drawn", missing)

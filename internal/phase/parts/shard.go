@@ -5,8 +5,8 @@ import "hash/crc32"
 // blockImages is the fewest consecutive images of a shard, so that its parts are no tiny files.
 const blockImages = 16
 
-// Shard returns the missing cohorts of shard i of n. Shards take turns, so that together they draw the
-// first images first, and share what a larger set adds evenly.
+// Shard returns the missing cohorts that belong to shard i of n. Shards take blocks in turn, so that together they draw
+// the first images first, and share the work evenly when the set grows.
 func (s *Images) Shard(i, n int) (gaps []Span) {
 	for _, gap := range s.Missing() {
 		for c := gap.From; c < gap.To; c++ {

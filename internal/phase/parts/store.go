@@ -14,8 +14,8 @@ import (
 type Store struct {
 	Local *checkpoint.Store
 	Stage string // whose results these are, on a cluster
-	// Publish stores a file here and on a quorum; Find brings one here from any coordinator.
-	// Both are nil on one machine.
+	// Publish stores a file here and on a quorum of coordinators. Find fetches a file from any coordinator that has it.
+	// Both are nil outside a cluster.
 	Publish func(ctx context.Context, label string, sections []checkpoint.Section) (checkpoint.Ref, error)
 	Find    func(ctx context.Context, label string) (checkpoint.Ref, bool, error)
 }
@@ -65,7 +65,7 @@ func (s *Store) Save(ctx context.Context, name string, value []byte) error {
 	return s.Supersede(ref)
 }
 
-// Supersede removes the values that a new file replaces.
+// Supersede removes the older files of the value that newer holds.
 func (s *Store) Supersede(newer checkpoint.Ref) error {
 	if !strings.HasPrefix(newer.Label, valuePrefix) {
 		return nil

@@ -25,7 +25,8 @@ func Binary(n int) (s attributes.Schema) {
 	return s
 }
 
-// Coordinator has an earlier learner that knows the exact moments of Binary attributes, taken to be alike in all classes.
+// Coordinator returns a phase.Coordinator with an earlier learner that knows the exact moments of Binary attributes,
+// which it takes to be alike in all classes.
 func (l Labelled) Coordinator() *phase.Coordinator {
 	return &phase.Coordinator{Earlier: []phase.Learner{exact{data: l}}}
 }

@@ -21,7 +21,7 @@ func Random(seed int) *draws.Stream {
 	return draws.New(draws.SeedKey(uint64(seed), "phasetest")).Stream(0, 0, draws.Noise)
 }
 
-// Images are n images from -1 to 1, of the classes in turn.
+// Images returns n images whose classes take turns. draw gives each image's values, from -1 to 1.
 func Images(t testing.TB, shape device.Shape, classes, n int, draw func(class int) []float32) dataset.Dataset {
 	t.Helper()
 	names, pixels, labels := make([]string, classes), make([]uint8, n*shape.Len()), make([]uint16, n)
@@ -87,7 +87,8 @@ func Steps(t testing.TB, p phase.Phase, w *phase.Worker, c *phase.Coordinator, a
 	return file
 }
 
-// Degenerate runs a subtest for each of some data sets that no method can learn from, and none may fail on.
+// Degenerate runs a subtest on each of several data sets that no method can learn from, but that every method must
+// survive.
 func Degenerate(t *testing.T, test func(t *testing.T, data dataset.Dataset, epsilon float64)) {
 	for name, c := range map[string]struct {
 		shape           device.Shape

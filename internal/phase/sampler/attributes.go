@@ -16,7 +16,7 @@ func (g *Generator) Metadata() *images.Metadata {
 	return nil
 }
 
-// ProportionalTurn is a Turn in which every stretch has the classes in about these proportions.
+// ProportionalTurn returns a Generator.Turn in which every stretch has the classes in about the proportions of weights.
 // It begins with one image of each class that has a positive weight.
 func ProportionalTurn(weights []float32) (turn []int) {
 	type slot struct{ class, ordinal, of int }

@@ -18,14 +18,14 @@ const AdapterFile = "adapter.safetensors"
 // A Format is a kind of released file that takes part in sampling.
 type Format struct {
 	File string // its name in share/
-	// Open reads the file by the version that it stores, and checks it against the generator's
-	// base, classes and earlier links.
+	// Open reads the file in the format version that the file names, and checks it against the generator's base,
+	// classes and earlier links.
 	Open func(g *Generator, recipe *Recipe, content []byte) (Link, error)
 	// Describe is the headline of `dploda inspect`; an error says that the file is something else.
 	Describe func(content []byte) (string, error)
 }
 
-// With is f, except that other reads the files which holds reports.
+// With returns a format that reads a file with other if holds reports true for it, and else with f.
 func (f *Format) With(holds func(content []byte) bool, other *Format) *Format {
 	choose := func(content []byte) *Format {
 		if holds(content) {
@@ -42,18 +42,19 @@ func (f *Format) With(holds func(content []byte) bool, other *Format) *Format {
 	}
 }
 
-// A Link is an opened file. It implements those of the interfaces below that it has a part in.
+// A Link is an opened file. It implements one of the interfaces below for each part that it plays in sampling.
 type Link any
 
 // An Attributer draws the attributes of an image, given its class. None of them is unknown. Goroutines call it at once.
 type Attributer interface {
 	Table() attributes.Table
 	Row(g *Generator, index int) attributes.Row
-	// Matching estimates how many units of each class have the known values of where, and gives the noise of a count.
+	// Matching estimates, for each class, how many units have the attribute values in where, ignoring the unknown ones.
+	// noise is the noise of each count.
 	Matching(where attributes.Row) (units []float64, noise float64)
 }
 
-// Attributes are those of an image; nil without an Attributer.
+// Attributes returns the attributes of an image, or nil without an Attributer.
 func (g *Generator) Attributes(index int) attributes.Row {
 	if a, ok := First[Attributer](g); ok {
 		return a.Row(g, index)
@@ -66,7 +67,8 @@ type Annotator interface {
 	Regions() regions.Schema
 	// Annotation takes about a millisecond and no device, so whoever stores an image computes it again.
 	Annotation(g *Generator, index int) regions.Annotation
-	// Having estimates how many units of each class have the kinds that where asks for, and gives the noise of a count.
+	// Having estimates, for each class, how many units have or lack the kinds of region as where demands. noise is the
+	// noise of each count.
 	Having(where map[int]bool) (units []float64, noise float64)
 }
 
@@ -87,13 +89,14 @@ type Targeter interface {
 	Target(c *Compiled, r *diffusion.Request, random *draws.Draws) map[string][]float32
 }
 
-// A Conditioner then sets what the network is told of the image, or how its estimates are steered.
-// It is called in the same way.
+// A Conditioner runs after the Starters, and sets what the network is told about the image or how its estimates are
+// steered. Goroutines call it at once, each with its own random.
 type Conditioner interface {
 	Condition(c *Compiled, r *diffusion.Request, random *draws.Draws)
 }
 
-// A Steerer changes a cohort of images of one class together, before the network denoises their starts and after it.
+// A Steerer changes a cohort of images of one class together: first their starts, and then what the network has made of
+// them.
 type Steerer interface {
 	CohortSize() int
 	Compile(*Generator) (Steering, error)
@@ -118,12 +121,12 @@ type Steering interface {
 	Close()
 }
 
-// A Cohort is images from -1 to 1.
+// A Cohort is images of one class that are steered together, with values from -1 to 1.
 type Cohort struct {
 	Class      int
 	Images     [][]float32
 	Random     *draws.Stream
-	Targets    map[string][][]float32 // by the name of a Targeter's block, of each image
+	Targets    map[string][][]float32 // each image's target, by the name of a Targeter's block
 	Attributes []attributes.Row       // of each image
 	// With an Annotator, these are each image's index, its regions, and the encoder's crop of it in the step under way.
 	Indices     []int
@@ -131,14 +134,15 @@ type Cohort struct {
 	Crops       [][]float32
 }
 
-// A Supplier makes the first images of a class in place of the network. Later links go first.
+// A Supplier makes the first images of a class in place of the network. Of several Suppliers, the last in the chain
+// makes the first images.
 type Supplier interface {
 	Origin() string      // as samples.npz names it
 	Quota(class int) int // how many images of the class it makes
 	Renderer(*Generator) (Renderer, error)
 }
 
-// A Renderer makes images, at best Batch at a time.
+// A Renderer makes images, most efficiently Batch at a time.
 type Renderer struct {
 	Batch  int
 	Render func(ctx context.Context, c *Compiled, indices []int, out Sink) error
@@ -147,7 +151,7 @@ type Renderer struct {
 // A Sink takes an image in CHW order, of Generator.ImageBytes, and must copy what it keeps.
 type Sink = func(index int, image []uint8) error
 
-// A Crediter hands out images that others have made.
+// A Crediter hands out real public images, and names their source.
 type Crediter interface {
 	Credit(g *Generator, n int) *PublicImages
 }
@@ -179,7 +183,7 @@ type Exporter interface {
 
 // Export is a link's part of a diffusers pipeline.
 type Export struct {
-	File     string         // the released one, which the pipeline gets; "" if the link is left out
+	File     string         // the released file that the pipeline gets; "" if the link is left out
 	Module   []byte         // Python source that defines link(job, tensors, settings): see pipeline.py
 	Settings map[string]any // for that function
 	Card     string         // a paragraph of the model card
@@ -226,7 +230,7 @@ func Links[T any](g *Generator) (links []T) {
 	return links
 }
 
-// First returns the first of them.
+// First returns the generator's first link that is a T.
 func First[T any](g *Generator) (link T, ok bool) {
 	if links := Links[T](g); len(links) > 0 {
 		return links[0], true

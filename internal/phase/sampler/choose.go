@@ -10,10 +10,11 @@ import (
 // A TrialSetting is sample.guidance and mixture.noise.
 type TrialSetting struct{ Guidance, Noise float64 }
 
-// Lower values are tried, by these divisors: the adapters have not been trained on more noise.
+// The trials divide the config's values by these. They try no higher value: the adapters have not been trained on more
+// noise.
 var guidanceDivisors, noiseDivisors = [...]float64{3, math.Inf(1)}, [...]float64{2.5, 6.25}
 
-// TrialBatches is the most that ChooseByTrial measures.
+// TrialBatches is the most batches that ChooseByTrial measures.
 const TrialBatches = 1 + len(guidanceDivisors) + len(noiseDivisors)
 
 // ChooseByTrial lowers the guidance and then the noise, where that is clearly better. measure returns what a
@@ -34,7 +35,7 @@ func ChooseByTrial(start TrialSetting, seesLayouts bool, measure func(TrialSetti
 		try(TrialSetting{start.Guidance / d, best.Noise}, 1)
 	}
 	handicap := 1.0
-	if !seesLayouts { // which are what the noise is for, so only gross harm to the textures outweighs them
+	if !seesLayouts { // the noise is there to vary the layouts, so only gross harm to the textures may lower it
 		handicap = 2
 	}
 	for _, d := range noiseDivisors {

@@ -13,8 +13,8 @@ import (
 	"github.com/dploda/dploda/model/diffusion"
 )
 
-// A cohort is consecutive images of one class, which a Steerer changes together. It is always drawn
-// whole, so an image does not depend on which others are asked for.
+// A cohort is a run of consecutive images of one class, which a Steerer changes together. It is always drawn whole, so
+// an image does not depend on which others are asked for.
 
 func (g *Generator) cohortSize() int {
 	if s, ok := First[Steerer](g); ok {
@@ -23,7 +23,7 @@ func (g *Generator) cohortSize() int {
 	return 1
 }
 
-// cohortOf returns the rising indices of image i's cohort.
+// cohortOf returns the indices of image i's cohort, in ascending order.
 func (g *Generator) cohortOf(i, size int) []int {
 	members, first := make([]int, size), g.Ordinal(i)/size*size
 	for j := range members {
@@ -32,8 +32,8 @@ func (g *Generator) cohortOf(i, size int) []int {
 	return members
 }
 
-// Cohorts yields the indices below n, cohort by cohort in the order of their first images. Work that is
-// divided between cohorts computes nothing twice. Without a Steerer, each image is a cohort.
+// Cohorts yields the indices below n, cohort by cohort in the order of their first images. Dividing the work between
+// cohorts ensures that no image is computed twice. Without a Steerer, each image is a cohort.
 func (g *Generator) Cohorts(n int) iter.Seq[[]int] {
 	size := g.cohortSize()
 	return func(yield func([]int) bool) {
@@ -108,7 +108,7 @@ func (c *Compiled) newCohort(requests []diffusion.Request) Cohort {
 	return cohort
 }
 
-// steer draws whole cohorts, whose members follow each other. It calls out from several goroutines.
+// steer draws whole cohorts; members lists their images one cohort after another. It calls out from several goroutines.
 func (c *Compiled) steer(ctx context.Context, members []int, out Sink) error {
 	size, requests := c.cohortSize(), c.Requests(members)
 	images := make([][]float32, len(requests))

@@ -145,7 +145,8 @@ func denoise(ctx context.Context, c *Compiled, indices []int, out Sink) error {
 	return cmp.Or(failed, err)
 }
 
-// newEnlarger interpolates thumbnails, where no Steerer gives them detail. It reuses its result.
+// newEnlarger returns a function that interpolates a thumbnail to the full size, for a chain without a Steerer. The
+// function reuses its result's memory.
 func newEnlarger(from, to device.Shape, unrounded bool) func([]uint8) []uint8 {
 	if from == to {
 		return func(image []uint8) []uint8 { return image }
@@ -185,7 +186,8 @@ func (c *Compiled) Requests(indices []int) []diffusion.Request {
 	return requests
 }
 
-// Timestep is the one whose noise is so many times a start's spread, or -1 for no noise.
+// Timestep returns the timestep whose noise level is noise times spread, the spread of an image's start. It returns -1
+// if noise is 0.
 func (c *Compiled) Timestep(noise, spread float64) int {
 	if noise == 0 {
 		return -1
@@ -196,8 +198,8 @@ func (c *Compiled) Timestep(noise, spread float64) int {
 	return min(c.Sampler.Tables.TimestepOf(noise*spread), c.Times.To-1)
 }
 
-// Label is the chain's LabelFunc, and returns nil where it has none. The labels of a whole set
-// then go to Balance.
+// Label calls the chain's LabelFunc, or returns nil if it has none. Pass the labels of a whole set to Balance
+// afterwards.
 func (c *Compiled) Label(ctx context.Context, first int, pixels []uint8) ([]float32, error) {
 	if c.label == nil {
 		return nil, nil

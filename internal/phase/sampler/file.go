@@ -28,12 +28,12 @@ func (c Container) Encode(settings any, tensors []safetensors.Tensor) ([]byte, e
 
 // Holds reports whether a file has the container's kind and version.
 func (c Container) Holds(content []byte) bool {
-	_, metadata, _ := safetensors.Decode(content) // Decode tells what is wrong with a damaged one
+	_, metadata, _ := safetensors.Decode(content) // Container.Decode reports a damaged file
 	return metadata["dploda."+c.Kind] == c.Version
 }
 
-// Decode reads the settings, and then fills the tensors that allocate returns. allocate returns nil if the
-// settings are impossible, or ask for more than so many values.
+// Decode reads the settings, and then fills the tensors that allocate returns. allocate is told the most values that
+// the file can hold, and returns nil if the settings are impossible or need more.
 func (c Container) Decode(content []byte, settings any, allocate func(values int) []safetensors.Tensor) error {
 	stored, metadata, err := safetensors.Decode(content)
 	if err != nil {
@@ -59,7 +59,7 @@ func (c Container) Decode(content []byte, settings any, allocate func(values int
 	return nil
 }
 
-// Values returns those of the tensor with this name and shape. It clamps them to ±1e9, and refuses a NaN.
+// Values returns the values of the tensor with this name and shape. It clamps them to ±1e9, and refuses a NaN.
 func Values(tensors []safetensors.Tensor, name string, dims ...int) ([]float32, error) {
 	for _, t := range tensors {
 		if t.Name == name && slices.Equal(t.Dims, dims) && len(t.Bytes) == 0 && linalg.Clamp(t.Data, 1e9) {

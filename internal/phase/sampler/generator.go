@@ -31,18 +31,18 @@ type Generator struct {
 	Chain      []Link
 	Times      diffusion.Range // where the adapters are on
 	Classes    []string
-	Turn       []int          // the classes of the images, in turn; nil: all classes
-	Where      attributes.Row // its known values are those of every image; may be nil
+	Turn       []int          // image i has the class Turn[i % len(Turn)]; nil: all classes take turns
+	Where      attributes.Row // every image gets the attribute values that are known here; may be nil
 	WhereKinds map[int]bool   // every image has these kinds of region, or lacks them; may be nil
 
-	Settings config.Sample // the number of images aside
-	Key      draws.Key     // an image is a function of it, its index and the model
+	Settings config.Sample // Settings.Images is ignored
+	Key      draws.Key     // an image is a function of Key, its index and the model
 	Threads  int
 	Device   device.Device
 	Trial    bool // see BeginTrial
 
 	indexTurn sync.Once
-	places    map[int][]int // of each class in Turn
+	places    map[int][]int // the indices in Turn of each class
 }
 
 // Sample returns n images, of the classes in turn.
@@ -96,8 +96,8 @@ func Range(from, to int) iter.Seq[int] {
 // GridColumns is how many images of a class a picture shows.
 const GridColumns = 8
 
-// denoiser compiles the network with and, for autoguidance or where they are switched off in a
-// part of time, without the adapters.
+// denoiser compiles the network with the adapters. It also compiles it without them if autoguidance needs that, or if
+// they are off at some timesteps.
 func (g *Generator) denoiser() (*diffusion.Denoiser, error) {
 	d := &diffusion.Denoiser{
 		Times: g.Times, Lanes: g.Device.Lanes(), NoLabel: len(g.Classes),
@@ -156,8 +156,8 @@ func solverOf(name string) diffusion.Solver {
 	return diffusion.Solver(name)
 }
 
-// Key gives each run its own images, and with a seed others of the same
-// model. It is no secret: what it is applied to was released.
+// Key derives the key of a run's images. With a seed it gives other images of the same model. The key is no secret,
+// since it is applied only to released values.
 func Key(runID [16]byte, seed *uint64) draws.Key {
 	message := append([]byte("sample "), runID[:]...)
 	if seed != nil {

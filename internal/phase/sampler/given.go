@@ -12,8 +12,9 @@ import (
 	"github.com/dploda/dploda/model/diffusion"
 )
 
-// SteerGiven takes images of the full size through the passes that end a drawn image at that size, and returns their pixels.
-// They must be whole cohorts, one after another. They get no targets, labels or regions, which belong to drawn images.
+// SteerGiven puts given images of the full size through the final steering passes of a drawn image, and returns their
+// pixels. The images must be whole cohorts, one after another. They get no targets, labels or regions, which only drawn
+// images have.
 func (g *Generator) SteerGiven(ctx context.Context, given dataset.Dataset) ([]uint8, error) {
 	steerer, _ := First[Steerer](g)
 	alone := &Generator{Base: g.Base, Encoder: g.Encoder, Classes: g.Classes, Device: g.Device, Chain: []Link{steerer}}

@@ -4,7 +4,7 @@ import (
 	"slices"
 )
 
-// Class is that of image i.
+// Class returns the class of image i.
 func (g *Generator) Class(i int) int {
 	if g.Turn != nil {
 		return g.Turn[i%len(g.Turn)]
@@ -22,7 +22,7 @@ func (g *Generator) Ordinal(i int) int {
 	return i/len(g.Turn)*len(places) + earlier
 }
 
-// placesOf are those of a class in Turn.
+// placesOf returns the indices at which a class stands in Turn.
 func (g *Generator) placesOf(class int) []int {
 	g.indexTurn.Do(func() {
 		g.places = map[int][]int{}
@@ -76,7 +76,7 @@ func (g *Generator) Count(origin string, n int) (count int) {
 	return count
 }
 
-// Origins is Origin, or nil if the network draws all of the first n images.
+// Origins returns the function Origin, or nil if the network draws all of the first n images.
 func (g *Generator) Origins(n int) func(i int) string {
 	if g.Count(OriginDrawn, n) == n {
 		return nil

@@ -12,9 +12,8 @@ import (
 	"github.com/dploda/dploda/model/diffusion"
 )
 
-// Recipe is what whoever has the shared files alone needs to know, besides
-// their tensors, to sample as the run did. It travels in the metadata of
-// adapter.safetensors. Everything in it is a public setting or was released.
+// Recipe has everything besides the tensors that is needed to sample from share/ as the run did. It is stored in the
+// metadata of adapter.safetensors. Everything in it is a public setting or was released.
 type Recipe struct {
 	Format  int      `json:"format"`           // 1
 	Name    string   `json:"name"`             // of the run
@@ -37,7 +36,7 @@ type Recipe struct {
 	Superseded
 }
 
-// RecipeFormat is its version.
+// RecipeFormat is the version in Recipe.Format.
 const RecipeFormat = 1
 
 // Encode returns the recipe as the adapter's metadata hold it.
@@ -46,7 +45,7 @@ func (r *Recipe) Encode() (string, error) {
 	return string(content), err
 }
 
-// ParseRecipe reads what Encode wrote; the words of its errors follow a path.
+// ParseRecipe reads what Encode wrote. Its errors continue a sentence that begins with the file's path.
 func ParseRecipe(text string) (*Recipe, error) {
 	if text == "" {
 		return nil, errors.New("does not say how to sample from it: no run wrote it, or its metadata were removed; take it from a run's share/")

@@ -9,15 +9,16 @@ import (
 	"github.com/dploda/dploda/model/diffusion"
 )
 
-// Steering matches statistics, and leaves artefacts that these do not see. The network removes them in one more step.
-// A small one also removes real grain, which config.Sample.SteerAgain restores.
+// Steering matches statistics, and leaves artefacts that the statistics do not see. The network removes them in one
+// more denoising step. A small network also removes real grain, which config.Sample.SteerAgain restores.
 
 func (g *Generator) refines() bool {
 	_, steered := First[Steerer](g)
 	return steered && g.Settings.RefineNoise > 0
 }
 
-// endNoise is the EndNoise of diffusion.Sampler. Where steering and refinement make the detail, the steps before them all go to the layout.
+// endNoise returns diffusion.Sampler.EndNoise. If steering and refinement will make the detail, the sampler stops early
+// and spends all its steps on the layout.
 func (g *Generator) endNoise() float64 {
 	const layoutEnd = 0.3
 	if g.refines() {
@@ -29,7 +30,7 @@ func (g *Generator) endNoise() float64 {
 // refine noises the steered images of the requests, and denoises them in one step.
 func (c *Compiled) refine(ctx context.Context, requests []diffusion.Request, images [][]float32, out func(i int, pixels []uint8)) error {
 	s, requests := *c.Sampler, slices.Clone(requests)
-	// The first steps' noise has shaped the images, so the network would take it for signal.
+	// Draw new noise: that of the first steps has shaped the images, so the network would take it for signal.
 	s.Steps, s.Key = 1, sha256.Sum256(append([]byte("refine "), s.Key[:]...))
 	for i, image := range images {
 		requests[i].Start, requests[i].From = image, c.Timestep(c.Settings.RefineNoise, contrast(image, s.Codec.Image.C))

@@ -15,10 +15,11 @@ type Judge interface {
 	SeesLayouts() bool
 }
 
-// A trial's batch is whole cohorts, of classes that are spread over all.
+// A trial's batch consists of whole cohorts, whose classes are spread evenly over all classes.
 const maxTrialCohorts, trialCohortSize = 12, 16
 
-// TrialImages is the size of a batch, which is no larger than the run needs.
+// TrialImages returns the size of a trial's batch: whole cohorts, at least one, and otherwise no more images than the
+// run draws.
 func TrialImages(s config.Sample) int {
 	return trialCohortSize * min(max(s.Images/trialCohortSize, 1), maxTrialCohorts)
 }

@@ -14,7 +14,7 @@ func (g *Generator) ImageBytes() int {
 	return g.Base.Codec().Size()
 }
 
-// Rounded returns images that Draw has handed out with one byte a value.
+// Rounded converts images from Draw to one byte a value.
 func (g *Generator) Rounded(pixels []uint8) []uint8 {
 	if !g.Settings.Unrounded {
 		return pixels
@@ -24,8 +24,8 @@ func (g *Generator) Rounded(pixels []uint8) []uint8 {
 	return rounded
 }
 
-// networkIsLast reports that the network's images are the final ones. Else later steps take them as bytes, so
-// that Settings.Unrounded changes no image.
+// networkIsLast reports whether the network's images are the final ones. If not, the later steps get them as bytes even
+// under Settings.Unrounded, so that this setting changes no image.
 func (g *Generator) networkIsLast() bool {
 	_, steered := First[Steerer](g)
 	return !steered && g.Base.Thumbnails().Codec().Image == g.Base.Codec().Image

@@ -11,14 +11,15 @@ import (
 // Labels has a row for each label of a run with several.
 type Labels []Label
 
-// A Label says whether what the synthetic images teach of it holds on real ones.
+// A Label is the report's row for one label. It says whether what the synthetic images teach about the label holds on
+// real images.
 type Label struct {
 	Name    string  `json:"name"`
 	Verdict Verdict `json:"verdict"`
 	// Class marks the label that the classifier learns. It has an accuracy, and no AUC.
 	Class bool `json:"class,omitempty"`
-	// AUC is that of a linear probe, among units of the same class. ByClass is that of guessing from
-	// the class without the image. Either is absent where there is too little to compare.
+	// AUC measures a linear probe, among units of the same class. ByClass measures guessing from the class without the
+	// image. Either is absent where there are too few units.
 	AUC     *AUC `json:"auc,omitempty"`
 	ByClass *AUC `json:"auc_by_class_alone,omitempty"`
 }
@@ -83,7 +84,7 @@ func (ls Labels) Headline() string {
 	return fmt.Sprintf("%d of %s shown to be carried", len(ls.with(Carried)), terminal.Count(len(ls), "label"))
 }
 
-// Warnings are sentences that name the other labels.
+// Warnings returns sentences that name the labels which were not shown to be carried.
 func (ls Labels) Warnings() (sentences []string) {
 	add := func(v Verdict, before, after string) {
 		if names := ls.with(v); names != nil {

@@ -8,19 +8,19 @@ import (
 // ClassifierFile is the classifier in share/, of a run that trains one directly or has one scored.
 const ClassifierFile = "classifier.safetensors"
 
-// Score is the noisy count of the held-out units that the run's classifier gets right and wrong.
-// A unit of several images counts with the share of them.
+// Score is the noisy count of the held-out units that the run's classifier gets right and wrong. A unit with three
+// images right and one wrong counts 0.75 and 0.25.
 type Score struct {
 	Right float64 `json:"right"` // noise included, but at least 0
 	Wrong float64 `json:"wrong"`
 	Noise float64 `json:"noise"` // the standard deviation of each
-	// Accuracy is Right over both, within 0 to 1, and Error its standard deviation.
-	// Both are absent where the number of units does not stand clear of the noise.
+	// Accuracy is Right / (Right + Wrong), within 0 to 1, and Error its standard deviation. Both are absent where the
+	// number of units is too small for the noise.
 	Accuracy *float64  `json:"accuracy,omitempty"`
 	Error    float64   `json:"error,omitempty"`
 	Interval *Interval `json:"interval,omitempty"` // of Accuracy
-	// WithSampling says that all errors here include that of sampling the test set, and that there are
-	// intervals. A stored report may have only the errors of the noise.
+	// WithSampling says that all errors here include the error of sampling the test set, and that there are intervals.
+	// In an older stored report they may cover the noise alone.
 	WithSampling bool `json:"errors_include_sampling,omitempty"`
 	// Sites is the number of sites whose units were counted together, in a joint run with one score.
 	Sites int `json:"sites,omitempty"`
@@ -37,7 +37,7 @@ type ScoreByClass struct {
 	BalancedAccuracy *float64  `json:"balanced_accuracy,omitempty"`
 	Error            float64   `json:"error,omitempty"`
 	Interval         *Interval `json:"interval,omitempty"`
-	// Measured is the number of classes whose size stands clear of the noise.
+	// Measured is the number of classes that have at least MinUnits units.
 	Measured int `json:"measured_classes"`
 	// Majority is the largest measured class, and MajorityAccuracy the accuracy of always answering it.
 	Majority         string        `json:"majority_class,omitempty"`
@@ -55,9 +55,9 @@ type NoisyRecall struct {
 	Interval *Interval `json:"interval,omitempty"`
 }
 
-// Interval holds the accuracy on all images like the tested ones with a probability of 99 %. It allows for the
-// privacy noise and for the sampling of the test set. At this level it also holds the accuracy on another test
-// set of the same size more than nine times in ten.
+// Interval is a 99 % confidence interval for the accuracy on all images like the tested ones. It allows for the privacy
+// noise and for the sampling of the test set. At this level it also contains the accuracy on another test set of the
+// same size more than nine times in ten.
 type Interval [2]float64
 
 // IntervalZ is the quantile of the normal distribution for an Interval.
@@ -68,7 +68,7 @@ func (i Interval) String() string {
 	return fmt.Sprintf("%.0f to %.0f %%", math.Floor(100*i[0]), math.Ceil(100*i[1]))
 }
 
-// leastUnits is how many standard deviations of its noise the released number of units must be.
+// A released number of units counts only if it is at least leastUnits standard deviations of its noise.
 const leastUnits = 3
 
 // MinUnits returns the number of units from which a class is measured.
@@ -149,8 +149,9 @@ func (s *Score) Inconclusive() bool {
 	return c != nil && c.Measured == 1 && len(c.Classes) > 1 && c.MajorityAccuracy != nil && *c.MajorityAccuracy > 0.5 && !s.beats(*c.MajorityAccuracy)
 }
 
-// beats reports that the accuracy exceeds the majority class's by 3.5 standard deviations, as a constant answer does once in 4,000 runs. Their difference
-// is the other classes' right answers less that class's wrong ones, so its noise is that of an accuracy of 1.
+// beats reports that the accuracy exceeds the majority class's by 3.5 standard deviations, which a constant answer does
+// by chance once in 4,000 runs. The difference is the right answers in the other classes minus the wrong ones in the
+// majority class, so it has the noise that an accuracy of 1 would have.
 func (s *Score) beats(majority float64) bool {
 	return s.Accuracy != nil && *s.Accuracy-majority > 3.5*s.Error/math.Hypot(*s.Accuracy, 1-*s.Accuracy)
 }
@@ -178,8 +179,8 @@ const (
 		"(docs/planning.md)."
 )
 
-// Advice says what to do about a score that is inconclusive or poor; else "". That of a Report
-// knows the classifier, too.
+// Advice says what to do about a score that is inconclusive or poor, and is "" otherwise. A results.Report gives advice
+// that also considers the classifier.
 func (s *Score) Advice() string {
 	switch {
 	case s.Inconclusive():

@@ -23,7 +23,7 @@ type Phase struct {
 	Ablations    []*Ablation `json:"ablations,omitempty"` // on data declared public
 }
 
-// Ablation is the accuracy of the first classifier with another training set than the run's.
+// Ablation is the accuracy of the config's first classifier when it is trained on other images than the run's.
 type Ablation struct {
 	TrainedOn string   `json:"trained_on"`
 	Meaning   string   `json:"meaning"`
@@ -42,8 +42,8 @@ type Classifier struct {
 	ChosenEpoch int `json:"chosen_epoch"`
 	// Fit is its accuracy on up to 1,000 of the images that it was trained on.
 	Fit *float64 `json:"fit,omitempty"`
-	// HeldOut is on the synthetic images that it was not trained on: a figure of
-	// released images alone, which tells how well they agree with themselves.
+	// HeldOut scores it on synthetic images that it was not trained on. That uses released images alone, and shows only
+	// how consistent they are.
 	HeldOut *Scores `json:"held_out_synthetic,omitempty"`
 	// Test is on real held-out images, for data declared public only.
 	Test *Scores `json:"test_real,omitempty"`

@@ -11,11 +11,11 @@ import (
 type Segmentation struct {
 	// Verdict is BeatsFixedMask, LikeFixedMask or TooFewUnits.
 	Verdict Verdict `json:"verdict"`
-	// Dice is of all kinds together. Fixed is that of the best mask that ignores the image. Either is
-	// absent where the number of units does not stand clear of the noise.
+	// Dice measures the segmenter, on all kinds of region together. Fixed measures the best mask that ignores the
+	// image. Either is absent where the number of units is too small for the noise.
 	Dice  *Dice `json:"dice,omitempty"`
 	Fixed *Dice `json:"dice_of_fixed_mask,omitempty"`
-	// Kinds is there if there are several.
+	// Kinds has a Dice for each kind of region, if there are several.
 	Kinds []KindDice `json:"kinds,omitempty"`
 }
 
@@ -38,7 +38,7 @@ func (d *Dice) String() string {
 	return fmt.Sprintf("%.2f ± %.2f", d.Value, d.Error)
 }
 
-// KindDice is that of one kind of region.
+// KindDice is the Dice of one kind of region.
 type KindDice struct {
 	Name string `json:"name"`
 	Dice *Dice  `json:"dice,omitempty"`

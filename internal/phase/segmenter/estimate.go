@@ -32,15 +32,16 @@ func (s Spec) Estimate(sum []float64, sigma float64) *section.Segmentation {
 	return r
 }
 
-// dice is nil where the number of units does not stand clear of the noise.
+// dice estimates a Dice from its noised moments. It returns nil if the number of units is too small for the noise.
 func dice(sum []float64, norm float32, sigma float64) *section.Dice {
 	units, score := (sum[hit]+sum[miss])/float64(norm), section.NewScore(sum[hit], sum[miss], sigma)
 	if units <= 0 || score.Accuracy == nil {
 		return nil
 	}
-	// The variance among units is d(1-d) less the spread, of which noise must not have added too much.
+	// The variance among units is d(1-d) minus the mean spread. The spread is lowered by sigma, so that noise does not
+	// make the variance look too small.
 	d, within := *score.Accuracy, max(sum[spread]-sigma, 0)/spreadWeight/(sum[hit]+sum[miss])
-	const prior = 2 // units of the largest variance, since a few may agree by chance
+	const prior = 2 // add two units of the largest variance, since a few real ones may agree by chance
 	variance := (units*max(d*(1-d)-within, 0) + prior/4.0) / (units + prior)
 	return &section.Dice{Value: d, Error: math.Sqrt(score.Error*score.Error + variance/(units+1))}
 }
@@ -51,7 +52,8 @@ const (
 	ClearGain = 0.2
 )
 
-// UnitsNeeded is how many show a ClearGain about half of the time, if their Dice deviates by a quarter.
+// UnitsNeeded returns how many held-out units detect a ClearGain about half of the time, if the units' Dice has a
+// standard deviation of 0.25.
 func (s Spec) UnitsNeeded(sigma float64) float64 {
 	pooled, fixed, _ := s.norms()
 	// The gain's variance on n units is sampling/n + noise/n².
@@ -60,7 +62,7 @@ func (s Spec) UnitsNeeded(sigma float64) float64 {
 	return (sampling + math.Sqrt(sampling*sampling+4*allowed*noise)) / (2 * allowed)
 }
 
-// verdict takes the two errors for independent. They mostly go together, which makes it cautious.
+// verdict treats the two errors as independent. They are mostly correlated, so the verdict is cautious.
 func verdict(learned, fixed *section.Dice) section.Verdict {
 	const leastGain, smallGain = 0.02, 0.1
 	if learned == nil || fixed == nil {

@@ -170,7 +170,7 @@ func (s *Segmenter) distort(p pair, random *draws.Stream) pair {
 	random.Normals(m[:])
 	linalg.Scale(m[:], 0.1)
 	m[0], m[4] = m[0]+1, m[4]+1
-	if len(s.Kinds) == 1 && random.Intn(2) == 0 { // of several, two may be a left and a right one
+	if len(s.Kinds) == 1 && random.Intn(2) == 0 { // no mirroring with several kinds: two may be a left and a right organ
 		m[0], m[3] = -m[0], -m[3]
 	}
 	apply := func(planes []float32, side int) []float32 {

@@ -50,7 +50,8 @@ func (s Spec) forward() (*device.OpList, error) {
 	return b.Forward()
 }
 
-// gradient is that of the squared hinge loss. Its inputs are the roots of each cell's weight inside and outside of each kind.
+// gradient returns the op list for the gradient of the squared hinge loss. Its inputs are the square roots of each
+// cell's weight inside and outside of each kind.
 func (s Spec) gradient() (*device.OpList, error) {
 	b := device.NewBuilder()
 	scores, zero, weight := s.scores(b), b.Input(zeroInput, s.output()), b.Input(weightInput, device.Shape{C: 1, H: 1, W: 1})

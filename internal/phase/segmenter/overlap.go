@@ -9,7 +9,7 @@ import (
 	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
-// An overlap counts the pixels that two masks share, and those of both.
+// An overlap counts the pixels that two masks share, and the sum of the masks' sizes.
 type overlap struct{ shared, sizes int }
 
 // compare returns the overlap of each kind, and then their sum.
@@ -57,7 +57,7 @@ func (s Spec) Dim() int {
 	return (2 + len(s.Kinds)) * moments
 }
 
-// norms are those of the vector's three parts. Their squares add up to 1.
+// norms returns the norms of the vector's three parts (see Dim). Their squares add up to 1.
 func (s Spec) norms() (pooled, fixed, kinds float32) {
 	if len(s.Kinds) == 1 {
 		return 0.8, 0.6, 0
@@ -65,7 +65,7 @@ func (s Spec) norms() (pooled, fixed, kinds float32) {
 	return 0.6, 0.48, 0.64
 }
 
-// Vectors returns that of each unit, which depends on its own images alone and has a norm of at most 1.
+// Vectors returns each unit's vector, which depends on that unit's images alone and has a norm of at most 1.
 func (s *Segmenter) Vectors(ctx context.Context, images dataset.Dataset, annotation func(image int) regions.Annotation, units [][]uint32) ([][]float32, error) {
 	ids, fixed := slices.Concat(units...), s.mask(s.fixed)
 	overlaps := make([][]overlap, len(ids))
@@ -83,7 +83,7 @@ func (s *Segmenter) Vectors(ctx context.Context, images dataset.Dataset, annotat
 			for k, o := range image {
 				sum[k].add(o)
 			}
-			clear(image) // nothing un-noised rests
+			clear(image) // leave no un-noised value in memory
 		}
 		vectors[u], overlaps = s.vector(sum), overlaps[len(unit):]
 		clear(sum)

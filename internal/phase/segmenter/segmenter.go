@@ -36,7 +36,7 @@ type Segmenter struct {
 	fixed   []float32 // the scores of the best mask that ignores the image
 	typical []float32 // the median pixels of each kind in the synthetic masks that have it, and then those of all kinds
 
-	shrink, enlarge *resample.Scaler // images and scores
+	shrink, enlarge *resample.Scaler // shrink scales images to the network's input, and enlarge its scores to an image's size
 	runner          *batch.Runner
 }
 

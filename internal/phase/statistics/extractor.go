@@ -51,10 +51,11 @@ type Example struct {
 	Objects []regions.Object // on which crops may close in
 }
 
-// ExampleOf seeds the augmentation by the pixels, so that every step and worker has the same.
+// ExampleOf returns an image's example. The pixels seed its augmentation, so it is the same in every step and on every
+// worker.
 func ExampleOf(pixels []uint8) Example { return CopyOf(pixels, 0) }
 
-// CopyOf has another augmentation for each copy.
+// CopyOf is like ExampleOf, with another augmentation for each value of copy.
 func CopyOf(pixels []uint8, copy int) Example {
 	return Example{Pixels: pixels, Random: draws.New(draws.SeedKey(uint64(crc32.ChecksumIEEE(pixels)), "guide")).Stream(0, uint16(copy), draws.Augment)}
 }

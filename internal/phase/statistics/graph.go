@@ -15,16 +15,17 @@ type Graph struct {
 	*device.Builder
 	Image   device.Value
 	Encoder *vit.Model // the run's, or nil
-	// Steers says that the list moves synthetic images. Others may see private ones, and have the encoder's arithmetic.
+	// Steers says that the op list moves synthetic images. Any other list may see private images, and uses the
+	// encoder's own arithmetic.
 	Steers   bool
-	Cohort   int          // so many consecutive lanes are steered together
+	Cohort   int          // the number of consecutive lanes that are steered together
 	Regional RegionalPass // nil unless the list steers regions too
 	box      device.Value
 	set      []func(device.Executable) error
 	err      error
 }
 
-// NewGraph is for images of a shape.
+// NewGraph returns an empty graph whose input is an image of this shape.
 func NewGraph(shape device.Shape, encoder *vit.Model) *Graph {
 	b := device.NewBuilder()
 	return &Graph{Builder: b, Image: b.Input(ImageName, shape), Encoder: encoder, Cohort: 1, box: device.NoValue}
@@ -36,7 +37,7 @@ func (g *Graph) Constant(name string, values []float32, dims ...int) device.Para
 	return g.Param(name, false, dims...)
 }
 
-// Box is the input BoxName, which is a part of the image.
+// Box returns the input BoxName: the top, left, height and width of a crop of the image.
 func (g *Graph) Box() device.Value {
 	if g.box == device.NoValue {
 		g.box = g.Input(BoxName, device.Shape{C: 4, H: 1, W: 1})
@@ -44,7 +45,7 @@ func (g *Graph) Box() device.Value {
 	return g.box
 }
 
-// Cropped resamples that part.
+// Cropped resamples the crop of Box to the given size.
 func (g *Graph) Cropped(height, width int) device.Value {
 	return g.Crop(g.Image, g.Box(), height, width)
 }

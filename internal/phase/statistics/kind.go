@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/phase/sampler"
 )
 
-// A Network computes a vector from an image. That of one image depends on no other.
+// A Network computes a vector from an image. An image's vector depends on no other image.
 type Network interface {
 	// Record appends its ops. On a thumbnail they may give only the vector's last values.
 	Record(*Graph) device.Value
@@ -28,7 +28,8 @@ type Settings interface {
 	Kind(image device.Shape) Kind
 }
 
-// A Kind is statistics of which a guide releases class means and a classifier, and by which it steers.
+// A Kind is one family of image statistics, such as textures or an encoder's features. A guide releases its class means
+// and a classifier on it, and steers images by it.
 type Kind interface {
 	Network
 	About() Info
@@ -37,14 +38,16 @@ type Kind interface {
 	Prior(encoder *vit.Model, centre, deviations []float32) (radius float32, err error)
 	// Recentre moves the centre by a noised mean of the centred statistics, and may change Info.Fitted.
 	Recentre(centre, mean []float32, noise float32)
-	// Objective is for a pass that has the statistics from the first on.
+	// Objective returns the objective of a steering pass that computes only the statistics from the index first on.
 	Objective(p Pass, gains []float32, first int) Objective
-	// Gradient appends the direction in which the image should move, where match gives that of its statistics.
+	// Gradient appends the ops that give the direction in which the image should move. match turns the statistics into
+	// the direction in which they should move.
 	Gradient(g *Graph, match func(device.Value) device.Value) device.Value
-	// Schedule sets its inputs for a cohort, whose lanes begin at first, when a fraction of a pass is done.
-	// Goroutines call it at once for different cohorts.
+	// Schedule sets the kind's inputs for a cohort whose lanes begin at first. done is the fraction of the pass that is
+	// over. Goroutines call it at once for different cohorts.
 	Schedule(s device.Stream, first int, c sampler.Cohort, done float32) error
-	// LastPass, unless it has no steps, steers images at their full size by this kind and those before it.
+	// LastPass returns the pass that steers images at their full size, by this kind and the kinds before it. A pass of
+	// 0 steps means that there is none.
 	LastPass() Pass
 	Cost(Load) Cost
 }
@@ -54,18 +57,18 @@ type Info struct {
 	Name, Short string // for people
 	Prefix      string // of its tensors, in the file and on a device
 	Blocks      []texture.Block
-	Encoder     string // the SHA-256 of the one that it needs, or ""
-	Int8        bool   // it steers in another arithmetic than it reads private images in
+	Encoder     string // the SHA-256 of the encoder that the kind needs, or ""
+	Int8        bool   // it steers in int8, although it reads private images in the usual arithmetic
 	Targets     bool   // it pulls each image toward a target of its own
 	// Structure is what denoising may assume.
 	Structure func() shrinkage.Structure
 	// Constant and Fitted are its own tensors, which share its memory. Fitted ones are parameters of its ops.
 	Constant, Fitted []safetensors.Tensor
-	Share            int     // of the private steps, relative to the other kinds'
-	MinDeviation     float32 // added to a statistic's deviation before that is inverted to its gain
+	Share            int     // its share of the private steps, relative to the other kinds'
+	MinDeviation     float32 // a statistic's gain is 1 / (its deviation + MinDeviation)
 	// Emphasis, unless nil, weights each block in the sums of the means. The blocks that tell classes apart then get more of the norm, and less noise.
 	Emphasis  []float32
-	RawMetric bool // errors count without the gains
+	RawMetric bool // steering measures errors without the gains
 	// Slow statistics are computed once, for a few images of some units. They have no Fitted tensors.
 	Slow bool
 }
@@ -87,7 +90,7 @@ type Pass struct {
 	Peaks    float32 `json:"peaks"` // the weight of the textures' peaks; one pixel says less about a large image
 }
 
-// Limits of the settings in a file. Source: far from any that a run writes, except the side.
+// Limits of the settings in a file. Source: all but MaxSide are far from any value that a run writes.
 const (
 	MaxSide  = 256
 	MaxSteps = 1000
@@ -111,7 +114,7 @@ type Load struct {
 // A Cost is in forward passes of the kind on one image.
 type Cost struct {
 	Name        string  // of its rate in a forecast
-	Cached      float64 // to sum statistics that are in the cache
+	Cached      float64 // the cost of summing statistics that are in the cache
 	Steering    float64 // for each synthetic image
 	DeviceBytes int64
 }

@@ -12,29 +12,32 @@ import (
 type Regional interface {
 	// Paint gives an enlarged image sharp outlines.
 	Paint(g *sampler.Generator, index int, image []float32, shape device.Shape)
-	// Damping multiplies the gain of a kind whose pooled means have this noise, which would drown the regions.
+	// Damping returns a factor for a kind's gain, given the noise in its pooled means. Steering by noisy means would
+	// drown the regions.
 	Damping(kind Info, noise float32) float32
 	NewPass() RegionalPass
 }
 
 // A RegionalPass is a Regional's part of one op list.
 type RegionalPass interface {
-	// Filters appends a gradient of its own, and gives the fields of its device.Momentum; or else device.NoValue.
+	// Filters appends the ops of the pass's own gradient, and returns that with the gain and smoothing for its
+	// device.Momentum. The gradient is device.NoValue if the pass has none.
 	Filters(*Graph) (gradient device.Value, gain float32, _ device.Smoothing)
-	// Tokens says where some of the encoder's tokens should move. They share the guide's pass through it, forward and backward.
+	// Tokens returns some of the encoder's tokens and the direction in which they should move. They share the guide's
+	// forward and backward pass through the encoder.
 	Tokens(*Graph, *vit.Network) (values, direction device.Value)
-	// Begin follows a cohort whose lanes begin at first.
+	// Begin starts the steering of a cohort whose lanes begin at first.
 	Begin(c sampler.Cohort, first int) RegionalCohort
 }
 
-// A RegionalCohort sets its inputs before each step, after the kinds have set theirs, and reads its outputs after it.
-// Goroutines call those of one stream at once.
+// A RegionalCohort sets its inputs before each step, after the kinds have set theirs, and reads its outputs after the
+// step. Goroutines call the RegionalCohorts of one stream at once.
 type RegionalCohort interface {
 	Schedule(device.Stream) error
 	Observe(device.Stream) error
 }
 
-// AnyObject draws one of the largest.
+// AnyObject picks one of the largest objects at random.
 func AnyObject(objects []regions.Object, random *draws.Stream) regions.Object {
 	return objects[random.Intn(min(len(objects), regions.MaxDrawn))]
 }

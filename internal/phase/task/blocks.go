@@ -23,7 +23,7 @@ type Blocks struct {
 	SetState  func(parameters []byte) error
 	// Contribute adds an image's part to its unit's vector, of Mechanism.Dim values.
 	Contribute func(dst *clip.Vector, image int)
-	Threads    int // that call Contribute at once; 0 means 1, in the order of the units' images
+	Threads    int // how many goroutines call Contribute at once; with 0, one calls it in the order of the units' images
 	// Unit, unless nil, replaces Contribute where a unit's vector is not the mean over its images. It
 	// writes that vector. Clipping follows all the same.
 	Unit func(dst *clip.Vector, images []uint32)
@@ -43,7 +43,7 @@ func (b Blocks) Accumulate(ctx context.Context, _ uint64, _ [32]byte, ids []uint
 	for some := range slices.Chunk(ids, len(ids)/max(1, b.Threads)+1) {
 		eg.Go(func() error {
 			own := make([]int32, dim)
-			defer clear(own) // nothing un-noised rests
+			defer clear(own) // leave no un-noised value in memory
 			err := safeguard.Contain(func() error { return b.add(ctx, some, own) })
 			adding.Lock()
 			defer adding.Unlock()

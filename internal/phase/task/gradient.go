@@ -30,21 +30,21 @@ const (
 // it and adds it to the sum as integers, with the side coordinates of the
 // mechanism.
 type Gradient struct {
-	Mechanism   plan.Mechanism    // its ClipNorm is the newest parameters'
+	Mechanism   plan.Mechanism    // its ClipNorm comes with the newest parameters
 	Executable  device.Executable // gradient list with LossOutput, device.PerExample
 	Lanes       int
 	Preparation *diffusion.Preparation
 	Time        [][]float32 // time input of each timestep
 	Data        dataset.Dataset
 	Latents     *autoencoder.Latents // of Data; nil: the network sees pixels
-	Units       *dataset.Units       // of Data; ids count them
-	Absent      float64              // clip.Indicator's; 0 where the clipping norm stays
+	Units       *dataset.Units       // the units of Data; an example's id is an index into them
+	Absent      float64              // for clip.Indicator; 0 without adaptive clipping
 	Copies      int                  // K: noise draws of an example, averaged before clipping
-	Threads     int                  // that have a stream each
+	Threads     int                  // each has a stream of its own
 	Loaders     int                  // goroutines that fill the lanes of one stream; 0 means 1
-	MicroBatch  int                  // examples computed together, at most Lanes; 0: as many; changes no bit
-	// Feed, unless it is nil, fills a lane in the place of Preparation and Time: for a
-	// list of another loss than the denoiser's.
+	MicroBatch  int                  // examples computed together, at most Lanes; 0 means Lanes; changes no bit
+	// Feed, unless nil, fills a lane instead of Preparation and Time. It is for an op list with another loss than the
+	// denoiser's.
 	Feed func(s device.Stream, lane int, d *draws.Draws, id uint32, k int, image []uint8, label int) error
 
 	weights []float32
@@ -62,7 +62,7 @@ type gradientThread struct {
 	sum      []int32
 	count    int32 // of the examples in sum
 	pace     pace
-	used     bool // in this step, so it has something to add and to wipe
+	used     bool // it has worked in this step, so it has a sum to add and to wipe
 }
 
 // Prepare allocates the streams. It must be called once, before the first step.
@@ -164,7 +164,7 @@ func (g *Gradient) Accumulate(ctx context.Context, _ uint64, key [32]byte, ids [
 			addTo(sum, t.sum)
 			sum[dim] += t.count
 		}
-		clear(t.sum) // nothing un-noised rests
+		clear(t.sum) // leave no un-noised value in memory
 		clear(t.losses)
 		clear(t.images)
 		t.count = 0

@@ -11,11 +11,12 @@ import (
 	"github.com/dploda/dploda/internal/format/floatbits"
 )
 
-// Version counts the changes of what an example contributes: it grows whenever a bit of
-// that changes for the same example, weights, Plan and kind of device, be it here, in package
-// model or in a GPU's kernels. A step's shares are cut by the workers' speeds, so that one
-// example more moves others from worker to worker: all must have the same Version. Else the sum
-// would change by more than one contribution.
+// Version is raised whenever a bit of an example's contribution changes for the same example, weights, Plan and device
+// type, whether the change is here, in package model or in a GPU's kernels.
+//
+// All workers must have the same Version. A step is divided by the workers' speeds, so one more example moves other
+// examples from worker to worker. If workers computed them differently, the sum would change by more than that one
+// contribution.
 const Version = 4
 
 // parametersHeader is the length of four reserved zero bytes and the clipping norm.

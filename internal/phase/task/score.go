@@ -53,7 +53,7 @@ func (n Network) Open(file []byte, dev device.Device, threads int) (Predictor, e
 type Score struct {
 	Mechanism plan.Mechanism
 	Data      dataset.Dataset
-	Units     *dataset.Units // of Data; ids count them
+	Units     *dataset.Units // the units of Data; an example's id is an index into them
 	Spec      classifier.Spec
 	Opener    Opener // unless nil, it replaces Spec
 	Device    device.Device
@@ -66,7 +66,7 @@ type Score struct {
 	classifier Predictor
 }
 
-// SetParameters implements worker.Task: they are the classifier's file.
+// SetParameters implements worker.Task. The parameters are the classifier's file.
 func (s *Score) SetParameters(file []byte) (err error) {
 	if s.classifier, err = cmp.Or[Opener](s.Opener, Network(s.Spec)).Open(file, s.Device, s.Threads); err != nil {
 		return fmt.Errorf("the classifier to be scored: %w", err)
@@ -88,7 +88,7 @@ func (s *Score) Accumulate(ctx context.Context, step uint64, key [32]byte, ids [
 		asked.indices = append(asked.indices, images...)
 	}
 	predicted, err := s.classifier.Predict(ctx, asked)
-	defer clear(predicted) // nothing un-noised rests
+	defer clear(predicted) // leave no un-noised value in memory
 	if err != nil {
 		return err
 	}
@@ -112,7 +112,7 @@ func (s *Score) Accumulate(ctx context.Context, step uint64, key [32]byte, ids [
 	}}.Accumulate(ctx, step, key, ids, sum)
 }
 
-// someImages are those of a data set with the given indices.
+// someImages are the images of a data set that have the given indices.
 type someImages struct {
 	dataset.Dataset
 	indices []uint32

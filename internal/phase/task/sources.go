@@ -22,7 +22,7 @@ func (s Source) Prepare(p *diffusion.Preparation, e *diffusion.Example, d *draws
 	return p.PrepareValues(e, d, id, k, values, s.Data.Label(i), prototype)
 }
 
-// values are those of image i, perhaps in e's memory.
+// values returns the pixels or latents of image i. The result may share e's memory.
 func (s Source) values(p *diffusion.Preparation, e *diffusion.Example, i int) ([]float32, error) {
 	if s.Latents != nil {
 		return s.Latents.Values[i], nil

@@ -6,12 +6,11 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// pace is how many seconds a thread's Runs took of late. A Run computes all
-// lanes, used or not, so that its time tells of the device and its load and not
-// of how many examples there were.
+// pace is a moving average of the seconds that a thread's Stream.Run takes. A Run computes all lanes, used or not, so
+// its time depends on the device and its load, and reveals nothing about the number of examples.
 type pace float64
 
-// smoothing is the weight of the newest Run: some ten Runs forget the past.
+// smoothing is the weight of the newest Run in pace, which thus remembers about ten Runs.
 const smoothing = 0.2
 
 func (p *pace) add(d time.Duration) {
@@ -19,7 +18,7 @@ func (p *pace) add(d time.Duration) {
 		*p = pace(d.Seconds())
 		return
 	}
-	*p += pace(smoothing * (pace(d.Seconds()) - *p)) // nothing fuses in this package, see .ci/run
+	*p += pace(smoothing * (pace(d.Seconds()) - *p)) // the conversion prevents a fused multiply-add, which .ci/run forbids in this package
 }
 
 // Measure runs every thread on empty lanes, once to warm up and once by the

@@ -28,8 +28,8 @@ func New(s *Settings) *Features {
 	f := &Features{settings: s, Info: statistics.Info{
 		Name: "features of a pre-trained encoder", Short: "an encoder's features", Prefix: "encoder.", Encoder: s.Hash, Int8: s.Int8,
 		Structure: func() shrinkage.Structure { return structure }, Slow: true,
-		Share:        1,   // they are fewer than the textures', and need less of ε
-		MinDeviation: 0.1, // those that hardly vary are not the telling ones
+		Share:        1,   // these statistics are fewer than the textures', and need less of ε
+		MinDeviation: 0.1, // a feature that hardly varies must not get a large gain
 	}}
 	for end := s.Width; end <= s.Dim(); end += s.Width {
 		f.Blocks, structure.Ends = append(f.Blocks, texture.Block{From: end - s.Width, To: end}), append(structure.Ends, end)
@@ -107,10 +107,11 @@ func (f *Features) Schedule(s device.Stream, first int, c sampler.Cohort, _ floa
 	return err
 }
 
-// Cost implements statistics.Kind. Memory is that of the weights as loaded, packed and transposed, and of each thread's activations.
+// Cost implements statistics.Kind. The memory counts the weights three times (loaded, packed and transposed), and each
+// thread's activations.
 func (f *Features) Cost(l statistics.Load) statistics.Cost {
 	const step = 2.1
-	const weightsPerLayer, keptPerToken, lanes = 12, 11, 16 // times the squared width, and times the width
+	const weightsPerLayer, keptPerToken, lanes = 12, 11, 16 // the first is multiplied by the squared width, the second by the width
 	s := f.settings
 	tokens := s.Size[0]*s.Size[1]/(l.Encoder.Patch*l.Encoder.Patch) + 1
 	return statistics.Cost{

@@ -14,15 +14,15 @@ import (
 	"github.com/dploda/dploda/internal/phase/statistics"
 )
 
-// Settings say how a pre-trained encoder sees an image, and how its statistics steer. These are the mean patch
-// tokens of some layers, and the last one's class token, of a random crop.
+// Settings say how a pre-trained encoder sees an image, and how its statistics steer. The statistics are of a random
+// crop: the mean patch token of each of some layers, and the last layer's class token.
 type Settings struct {
 	Hash   string `json:"sha256"`
 	Layers []int  `json:"layers"`
 	Width  int    `json:"width"` // of a token
 	Size   [2]int `json:"size"`  // to which a crop is resampled
-	// A crop has from MinZoom to all of the image's sides. Without crops, steering would find patterns
-	// that fool this encoder at one alignment of its patches, and show nothing.
+	// A crop's sides are between MinZoom and 1 times the image's. Without crops, steering would find patterns that fool
+	// this encoder at one alignment of its patches, and show nothing.
 	MinZoom float64 `json:"min_zoom"`
 
 	// Pass steers the images at their full size by both kinds of statistics. The encoder's direction counts Gain times the texture's.
@@ -38,8 +38,8 @@ type Settings struct {
 // The guide's encoder sees as many pixels as a square of this side has. Source: a limit on time, which is linear in them.
 const maxView = 84
 
-// NewSettings are those of a new run. Source: trials by the distance of tools/judge.py, on brain MRI, blood cells and flowers.
-// The damping is that of Wu et al. 2020 (arXiv 2002.05990).
+// NewSettings returns the settings of a new run. Source: trials by the distance of tools/judge.py, on brain MRI, blood
+// cells and flowers. The damping follows Wu et al. 2020 (arXiv 2002.05990).
 func NewSettings(encoder *vit.Model, image device.Shape) *Settings {
 	e := &Settings{
 		Hash: encoder.Hash, Width: encoder.Width, MinZoom: 0.6,
@@ -60,7 +60,7 @@ func NewSettings(encoder *vit.Model, image device.Shape) *Settings {
 	return e
 }
 
-// ForRun applies a config's section, which a direct run lacks.
+// ForRun returns NewSettings with the changes of a config's guide section. c is nil in a direct run.
 func ForRun(encoder *vit.Model, image device.Shape, c *config.Guide) *Settings {
 	e := NewSettings(encoder, image)
 	if c != nil {
@@ -69,8 +69,9 @@ func ForRun(encoder *vit.Model, image device.Shape, c *config.Guide) *Settings {
 	return e
 }
 
-// PassOf takes shorter steps the more there are, since the noise of their random crops adds up in the image.
-// Source: independent steps add up as the root of their number. The factor is from NewSettings's trials.
+// PassOf returns a pass of the given steps. The more steps, the lower their rate, since the noise of their random crops
+// adds up in the image. Source: independent steps add up as the square root of their number. The factor is from
+// NewSettings's trials.
 func PassOf(steps int) statistics.Pass {
 	return statistics.Pass{Steps: steps, Rate: 0.13 / linalg.Sqrt(float32(steps)), Momentum: 0.8, Peaks: 0.02}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/phase/statistics"
 )
 
-// Images are n drawn ones.
+// Images returns n procedurally drawn images.
 func Images(shape device.Shape, n int) (images [][]float32) {
 	for i := range n {
 		images = append(images, statistics.DeadLeaves(shape, Random(i)))
@@ -38,7 +38,8 @@ func Extract(t *testing.T, n statistics.Network, shape device.Shape, encoder *vi
 	return vectors
 }
 
-// Gradient is that of a cohort's first image at the start of a pass, if its statistics should move in a direction.
+// Gradient returns the gradient of a cohort's first image at the start of a pass, if its statistics should move in
+// direction.
 func Gradient(t *testing.T, dev device.Device, k statistics.Kind, shape device.Shape, encoder *vit.Model, c sampler.Cohort, direction []float32) []float32 {
 	t.Helper()
 	g, gradient := statistics.NewGraph(shape, encoder), make([]float32, shape.Len())

@@ -18,14 +18,15 @@ type Steering struct {
 	Enlarge statistics.Pass `json:"enlarge"`
 	Grain   float32         `json:"grain"` // the noise from which an enlarged thumbnail grows its detail
 
-	// Maps weighs their squared errors beside the Gram matrices'.
+	// Maps is the weight of the maps' squared errors, relative to the Gram matrices'.
 	Maps float32 `json:"maps"`
 	// A peak's gradient is multiplied by Grow where it strengthens a spot at a coarse level. Elsewhere it
 	// would leave specks, and is multiplied by Fade.
 	Grow float32 `json:"grow"`
 	Fade float32 `json:"fade"`
-	// The classifier's gradient has this weight times its probability of another class at Temperature. It is never
-	// stronger than the means', which keep it from writing its answer into patterns that real images lack.
+	// The classifier's gradient is weighted by Classifier times its probability, at Temperature, of a wrong class. It
+	// is never stronger than the gradient of the means, which keeps it from writing its answer into patterns that real
+	// images lack.
 	Classifier  float32 `json:"classifier"`
 	Temperature float32 `json:"temperature"`
 
@@ -42,8 +43,9 @@ type Steering struct {
 	MinSpread float32 `json:"min_spread"`
 }
 
-// SteeringFor is for class means with this noise in a feature. With more, it trusts the many fine
-// statistics less, and the few peaks more. Source: trials on the sets of tools/suite.py. tools/guard.py finds that fewer steps lose.
+// SteeringFor returns the settings for class means with the given noise in each feature. With more noise, it trusts the
+// many fine statistics less, and the few peaks more. Source: trials on the sets of tools/suite.py. tools/guard.py finds
+// that fewer steps are worse.
 func SteeringFor(noise float32) Steering {
 	noise = min(noise, 2)
 	return Steering{
@@ -60,13 +62,13 @@ func SteeringFor(noise float32) Steering {
 // Format 3 has no keys for these blurs.
 const format3CoarseBlur, format3Window = 2, 1
 
-// Coarsened is as a file of format 3 has it.
+// Coarsened returns the settings with the blurs that a file of format 3 implies.
 func (s Steering) Coarsened() Steering {
 	s.Coarse, s.Window = 1.5, 0
 	return s
 }
 
-// smoothing is that of the texture's gradient.
+// smoothing returns how the textures' gradient is smoothed.
 func (s Steering) smoothing() device.Smoothing {
 	return device.Smoothing{
 		Blur: s.Blur, ChromaBlur: s.ChromaBlur, Chroma: s.Chroma, CoarseBlur: format3CoarseBlur, Coarse: s.Coarse,
@@ -83,7 +85,8 @@ func (s Steering) Valid() bool {
 		max(s.Prepare.Steps, s.Finish.Steps, s.Enlarge.Steps) <= statistics.MaxSteps
 }
 
-// Objective implements statistics.Kind. Errors count without the gains, which suit the noise but stress what nobody sees.
+// Objective implements statistics.Kind. It measures errors without the gains, which suit the noise but emphasise what
+// nobody sees.
 func (f *Features) Objective(p statistics.Pass, gains []float32, first int) statistics.Objective {
 	s := f.steering
 	o := statistics.Objective{Metric: make([]float32, len(gains)), Classifier: s.Classifier, Temperature: s.Temperature, Gain: 1, Smoothing: s.smoothing()}

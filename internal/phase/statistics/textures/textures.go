@@ -21,7 +21,8 @@ type Features struct {
 	steering         *Steering
 }
 
-// New has no whitening until Prior is called, or its tensors are read from a file. Source: trials on the sets of tools/suite.py.
+// New returns the texture statistics. They have no whitening until Prior is called, or their tensors are read from a
+// file. Source: trials on the sets of tools/suite.py.
 func New(image, thumbnail device.Shape, depth texture.Depth, steering *Steering) *Features {
 	weights, biases := texture.Filters(image.C)
 	p := texture.New(image.C, [2]int{image.H, image.W}, [2]int{thumbnail.H, thumbnail.W}, depth, weights, biases)
@@ -52,7 +53,7 @@ func (*Features) Augment(device.Stream, int, statistics.Example) error { return 
 
 // Cost implements statistics.Kind.
 func (f *Features) Cost(l statistics.Load) statistics.Cost {
-	const step, cached = 2.5, 0.3 // the latter in passes on a thumbnail
+	const step, cached = 2.5, 0.3 // cached is in forward passes on a thumbnail
 	small := float64(f.thumbnail.Len()) / float64(f.image.Len())
 	return statistics.Cost{Name: "guide", Cached: cached * small, Steering: step * (float64(l.Steps) + float64(small*float64(l.ThumbnailSteps)))}
 }

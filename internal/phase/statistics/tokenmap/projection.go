@@ -75,7 +75,8 @@ func (p *Projection) Fit(encoder *vit.Model, image device.Shape, grid [2]int, bo
 	return p.setOffsets(View{p.Layers, grid, box, p.Project}, encoder, image, publicImage(image))
 }
 
-// setOffsets cancels the mean of what a network that ends in the projection makes of the public images.
+// setOffsets sets the offsets so that n, a network that ends in the projection, has a mean of zero on the public
+// images.
 func (p *Projection) setOffsets(n statistics.Network, encoder *vit.Model, input device.Shape, read func(i int) statistics.Example) error {
 	clear(p.Offsets)
 	tokens, err := publicVectors(n, encoder, input, read)

@@ -13,17 +13,18 @@ import (
 	"github.com/dploda/dploda/internal/phase/statistics"
 )
 
-// Name is that of a map among the blocks of an image's target.
+// Name is the key of a map among the blocks of an image's target (see sampler.Targeter).
 const Name = "tokens"
 
-// A Shape is that of a whole image's map.
+// A Shape describes the map of a whole image.
 type Shape struct {
 	Layers   []int  `json:"layers"` // whose tokens are projected together
 	Channels int    `json:"channels"`
 	Grid     [2]int `json:"grid"` // rows and columns of tokens
 }
 
-// ShapeOf has about the magnification of an average crop in steering.
+// ShapeOf returns the map's shape for an encoder and an image. It has about the magnification of an average crop in
+// steering.
 func ShapeOf(encoder *vit.Model, image device.Shape) (s Shape) {
 	const maxView, maxMagnification, maxChannels = 112, 8.0 / 3, 96
 	for quarter := range 4 {

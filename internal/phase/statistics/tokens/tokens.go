@@ -23,17 +23,18 @@ import (
 type Settings struct {
 	Map  tokenmap.Shape `json:"map"`
 	Grid [2]int         `json:"grid"` // the tokens of a crop
-	// Covariance weighs its squared errors beside the pooled features'.
+	// Covariance is the weight of the covariance's squared errors, relative to the pooled features'.
 	Covariance float32 `json:"covariance"`
 	// The pull toward the map starts at Pull, and is gone after the fraction Until of the pass. A map is an average,
 	// and to follow it to the end would leave ripples.
 	Pull  float32 `json:"pull"`
 	Until float32 `json:"until"`
-	// Contrast stretches a map, which has less of it than an image.
+	// Contrast multiplies a map, which has less contrast than a single image's tokens.
 	Contrast float32 `json:"contrast"`
 }
 
-// NewSettings are those of a new run, whose crops have a size. Source: trials on the sets of tools/suite.py.
+// NewSettings returns the settings of a new run whose crops are resampled to size. Source: trials on the sets of
+// tools/suite.py.
 func NewSettings(encoder *vit.Model, image device.Shape, size [2]int) *Settings {
 	return &Settings{
 		Map: tokenmap.ShapeOf(encoder, image), Grid: [2]int{size[0] / encoder.Patch, size[1] / encoder.Patch},
@@ -88,7 +89,8 @@ type Features struct {
 	projection *tokenmap.Projection
 }
 
-// New has no projection until Prior is called, or its tensors are read from a file.
+// New returns the token statistics. They have no projection until Prior is called, or their tensors are read from a
+// file.
 func New(s *Settings, e *pooled.Settings, image device.Shape) *Features {
 	p := tokenmap.NewProjection(s.Map, e.Width, s.Grid)
 	f := &Features{pooled.New(e), s, e, image, p}
