@@ -13,21 +13,26 @@ import (
 type Annotations struct {
 	// Format says how the annotations are stored: as image files or volumes (masks), as npy files, as coco, yolo, voc or a table with a row for each box, or as arrays beside those of kind npz.
 	Format string `yaml:"format,omitempty"`
-	// Places lists where they lie. Each has the keys images, a pattern of paths within the data folder without their endings, and at,
-	// into which NAME and the wildcards * and ** are copied. The first that has an annotation counts, with all COCO files or tables that have the same pattern. Without at, the images have no regions.
+	// Places lists where the annotations lie. Each entry has two keys: images is a pattern of image paths within the
+	// data folder, without their endings; at is the path of their annotation, with NAME and the wildcards * and **
+	// filled in from the image's path. The first entry that has an annotation for an image counts, together with all
+	// COCO files or tables of the same pattern. An entry without at says that its images have no regions.
 	Places []AnnotationPlace `yaml:"places,omitempty"`
 	// Kinds lists the names of the kinds of region, such as tumour. The list is published.
 	Kinds []string `yaml:"kinds"`
-	// Values lists what each kind is in the files, with commas between several: in masks a number, a range such as 128..255 or a colour
-	// such as #ff0000, and else a category. All others are background. Without it, the categories are called like the kinds.
+	// Values says how the files mark each of Kinds, with commas between several marks. In masks a mark is a number, a
+	// range such as 128..255 or a colour such as #ff0000; in other formats it is a category's name. Everything else is
+	// background. Without this key, the categories have the names of Kinds.
 	Values []string `yaml:"values,omitempty"`
 	// Boxes says that the regions are boxes, and not outlines.
 	Boxes bool `yaml:"boxes,omitempty"`
-	// Missing may be empty, by which an image without a file or row has no regions. Without it, such an image cannot be used.
+	// Missing, if set to empty, says that an image without a file or row has no regions. Without this key, such an
+	// image cannot be used.
 	Missing string `yaml:"missing,omitempty"`
 	// ByName compares the paths in a COCO file or a table by the file's name alone.
 	ByName bool `yaml:"by_name,omitempty"`
-	// Unturned says that annotations lie as an image's pixels are stored, before its EXIF data turn them. It counts where their size does not tell.
+	// Unturned says that annotations refer to an image as its pixels are stored, before the EXIF orientation is
+	// applied. It matters only where an annotation's size does not show that.
 	Unturned bool       `yaml:"unturned,omitempty"`
 	Columns  BoxColumns `yaml:"columns,omitempty"`
 	// Relative says that the coordinates in COCO or VOC files are fractions of the image's sides, and not pixels.
@@ -52,9 +57,10 @@ type BoxColumns struct {
 	Kind string `yaml:"kind,omitempty"`
 	// Box names four columns of coordinates, or one that holds all four.
 	Box []string `yaml:"box,omitempty"`
-	// Form says what these are: left, top, right and bottom (corners), or the width and height after left and top (size) or after the centre.
+	// Form says what the four numbers of Box are: left, top, right and bottom (corners); left, top, width and height
+	// (size); or the centre's x and y, width and height (centre).
 	Form string `yaml:"form,omitempty"`
-	// Relative says that they are fractions of the image's sides, and not pixels.
+	// Relative says that the coordinates are fractions of the image's sides, and not pixels.
 	Relative bool `yaml:"relative,omitempty"`
 	// Size names the columns of the image's width and height. An image of another size cannot be used.
 	Size []string `yaml:"size,omitempty"`
@@ -62,7 +68,7 @@ type BoxColumns struct {
 	Rotation string `yaml:"rotation,omitempty"`
 }
 
-// Schema is empty without the section.
+// Schema returns the kinds of region. It is empty if a is nil.
 func (a *Annotations) Schema() regions.Schema {
 	if a == nil {
 		return regions.Schema{}

@@ -16,8 +16,8 @@ type Appearance struct {
 	Regions    regions.Schema     `json:"regions"`
 }
 
-// Appearance returns that of data whose images have some channels, height and width after the transform.
-// Its transform says that shape, also where the config leaves it to the files.
+// Appearance returns the data's Appearance, given the channels, height and width of its images after the transform. The
+// result's transform states that shape, even where the config leaves it to the files.
 func (d *Data) Appearance(shape [3]int) Appearance {
 	t := d.Transform
 	t.Channels = map[int]string{1: "grey", 3: "rgb"}[shape[0]]

@@ -13,7 +13,7 @@ func (d *Data) checkAttributes(c *checker) {
 	c.require("data.attributes", err == nil, "cannot be used: %v", err)
 }
 
-// checkAttributes refuses the methods that would drop them.
+// checkAttributes refuses the methods that would ignore data.attributes.
 func (r *RunSpec) checkAttributes(c *checker) {
 	if len(r.Data.Attributes) == 0 {
 		return

@@ -24,7 +24,7 @@ type Autoencoder struct {
 	LearningRate float64 `yaml:"learning_rate"`
 }
 
-// DefaultAutoencoder is the section before its keys are read, if there is one.
+// DefaultAutoencoder returns the defaults of the section autoencoder.
 func DefaultAutoencoder() *Autoencoder {
 	return &Autoencoder{Factor: 4, LatentChannels: 4, Channels: 32, Crop: 48, Crops: 100_000, Batch: 32, LearningRate: 2e-3}
 }

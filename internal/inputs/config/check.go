@@ -19,7 +19,7 @@ type checker struct{ first *ValueError }
 
 func (c *checker) err() error {
 	if c.first == nil {
-		return nil // not a nil pointer in an interface
+		return nil // a nil *ValueError would not be a nil error
 	}
 	return c.first
 }
@@ -38,12 +38,12 @@ func (c *checker) positive(key string, v, limit int) {
 	c.within(key, v, 1, limit)
 }
 
-// rate is a learning rate.
+// rate checks a learning rate.
 func (c *checker) rate(key string, v float64) {
 	c.require(key, v > 0 && v <= 100, "must be more than 0 and at most 100, not %v", v)
 }
 
-// decay is a share below 1.
+// decay checks a fraction that must be less than 1.
 func (c *checker) decay(key string, v float64) {
 	c.require(key, v >= 0 && v < 1, "must be at least 0 and less than 1, not %v", v)
 }
@@ -70,10 +70,10 @@ var plainName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 // ValidName reports whether name can name a run or a data domain.
 func ValidName(name string) bool { return plainName.MatchString(name) }
 
-// laterCohort matches what follows a data domain's name in that of its second or a later cohort.
+// laterCohort matches the ending, such as @2, that names a data domain's second or later cohort.
 var laterCohort = regexp.MustCompile(`@([2-9]|[1-9][0-9]{1,3})$`)
 
-// name is one that can be part of file names.
+// name checks a name that becomes part of file names.
 func (c *checker) name(key, v string) {
 	c.require(key, plainName.MatchString(v), "must be 1 to 64 letters, digits, dots, dashes and underscores, not %q", v)
 }

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// CompareSpec is a grid of runs on the same images: methods by ε by shares by seeds. What it does
-// not say of a run follows by one rule for all methods (internal/command/compare).
+// CompareSpec is a grid of runs on the same images: one for each method, ε, share and seed. The settings that it leaves
+// open follow by one rule for all methods (internal/command/compare).
 type CompareSpec struct {
 	// Name identifies the comparison in tables and plots.
 	Name string `yaml:"name"`
@@ -132,7 +132,8 @@ func (s *CompareSpec) fill() {
 	}
 }
 
-// Run is what the comparison's file says of every run of a method, and defaults for the rest.
+// Run returns the settings that all of a method's runs share: those in the comparison's file, and defaults for the
+// rest.
 func (s *CompareSpec) Run(m Method) *RunSpec {
 	r, t := defaultRun(), s.Training
 	r.Data, r.Workers = s.Data, s.Workers
@@ -158,8 +159,8 @@ func (s *CompareSpec) Run(m Method) *RunSpec {
 	return &r
 }
 
-// Validate reports the first impossible value. That one method cannot work at one setting is
-// none: its row says so.
+// Validate reports the first impossible value. It is no error if one method cannot work at one setting: that row of the
+// results says so.
 func (s *CompareSpec) Validate() error {
 	var c checker
 	c.name("name", s.Name)

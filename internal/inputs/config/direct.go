@@ -31,10 +31,10 @@ const (
 	DirectGuide = "guide"
 )
 
-// IsGuide reports that there is such a section, and that it asks for the guide's classifier.
+// IsGuide reports whether the section exists and asks for the guide's classifier.
 func (d *Direct) IsGuide() bool { return d != nil && d.Kind == DirectGuide }
 
-// DefaultDirect is the section before its keys are read, if there is one.
+// DefaultDirect returns the defaults of the section direct.
 func DefaultDirect() *Direct { return &Direct{Kind: DirectCNN, Image: []int{1, 28, 28}} }
 
 func (d Direct) check(c *checker) {
@@ -46,7 +46,7 @@ func (d Direct) check(c *checker) {
 	c.decay("direct.shift", d.Shift)
 }
 
-// checkDirect refuses what a run without a generator would pass over in silence.
+// checkDirect refuses the keys that a run without a generator would silently ignore.
 func (r *RunSpec) checkDirect(c *checker) {
 	r.Direct.check(c)
 	usual := defaultRun()
@@ -75,10 +75,11 @@ func (r *RunSpec) checkDirect(c *checker) {
 	}
 }
 
-// guideFinetuneKeys are those that a direct guide reads.
+// guideFinetuneKeys are the keys of finetune that a direct guide reads.
 var guideFinetuneKeys = []string{"batch", "steps"}
 
-// guideReads requires a section's other keys to have their defaults.
+// guideReads requires all keys of the section name, except keys, to have their defaults. said is the section as the
+// config has it, and usual has the defaults.
 func (c *checker) guideReads(name string, said, usual any, keys ...string) {
 	for f := range fields(reflect.TypeOf(said)) {
 		value := func(section any) any { return reflect.ValueOf(section).FieldByIndex(f.Index).Interface() }

@@ -67,7 +67,7 @@ func parseDocument(name string, content []byte, t reflect.Type) (*document, erro
 	if at, problem := unbearable(tokens); at != nil {
 		return nil, d.fail(at, "%s", problem)
 	}
-	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey()) // walk has the better words
+	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey()) // walk reports duplicate keys in clearer words
 	if err != nil {
 		return nil, d.translate(err)
 	}
@@ -81,19 +81,19 @@ func parseDocument(name string, content []byte, t reflect.Type) (*document, erro
 	return d, d.walk("", d.root, t)
 }
 
-// No config comes near these: all keys that there are make 1 kB, and those of 64 labels 5 kB.
+// Limits on a file's structure. No real config comes near them: all keys together take 1 kB, and those of 64 labels 5
+// kB.
 const (
-	maxDepth = 20      // words and brackets that something stands below
-	maxKeys  = 8 << 10 // bytes, with 4 more for each
-	maxKey   = 200     // bytes
+	maxDepth = 20      // levels of nesting, by indentation and brackets
+	maxKeys  = 8 << 10 // bytes of all keys, plus 4 for each
+	maxKey   = 200     // bytes of one key
 )
 
-// unbearable finds what no config has and the parser would take gigabytes or minutes
-// for: it keeps with every value all keys and indices above it, and copies a section
-// for each of its keys.
+// unbearable finds structures that no config has, and on which the parser would spend gigabytes or minutes: it stores
+// the whole path with every value, and copies a section for each of its keys.
 func unbearable(tokens token.Tokens) (at *token.Token, problem string) {
 	var last *token.Token
-	var columns []int // of what a line stands below, outside brackets
+	var columns []int // the indentation of each enclosing level, outside brackets
 	brackets, keys, documents := 0, 0, 0
 	for _, t := range tokens {
 		switch t.Type {
@@ -182,8 +182,8 @@ func (d *document) walk(path string, node ast.Node, t reflect.Type) error {
 	return nil
 }
 
-// value is a key's value as its type reads it. It is stricter than the library, which
-// takes 1.5 for a whole number.
+// value checks a key's value against its type t. It is stricter than the YAML library, which accepts 1.5 as a whole
+// number.
 func (d *document) value(key string, node ast.Node, t reflect.Type) (ast.Node, error) {
 	node = meant(node, t)
 	at := node.GetToken()
@@ -255,8 +255,8 @@ func inRange(v any, kind reflect.Kind) bool {
 	return false
 }
 
-// exponent is a number that YAML 1.2 allows and the parser does not know, by
-// its text in the file: quoted ones are text.
+// exponent matches a number such as 1e-5, which YAML 1.2 allows but the parser takes for a string. It is matched
+// against the file's own text, so that a quoted '1e-5' stays a string.
 var exponent = regexp.MustCompile(`^\s*[-+]?[0-9]+(\.[0-9]*)?[eE][-+]?[0-9]+\s*$`)
 
 func orFile(path string) string {
@@ -310,8 +310,8 @@ func (d *document) decode(dst any) error {
 	return nil
 }
 
-// translate gives the library's errors our form. Mistyped values do not get
-// here: checkValue has seen them; numbers out of range do.
+// translate turns an error of the YAML library into a SyntaxError. Only numbers out of range get here; document.value
+// has refused values of the wrong type.
 func (d *document) translate(err error) error {
 	if positioned, ok := errors.AsType[yaml.Error](err); ok && positioned.GetToken() != nil {
 		return d.fail(positioned.GetToken(), "%s: %s", positioned.GetMessage(), syntax)
@@ -319,7 +319,7 @@ func (d *document) translate(err error) error {
 	return fmt.Errorf("%s: %w", d.name, err)
 }
 
-// syntax follows the parser's errors, which name no remedy.
+// syntax is the remedy that is appended to the parser's errors.
 const syntax = "write each key as `key: value`, with a space behind the colon; indent a section's lines alike, " +
 	"with plain spaces; put a text with signs or backslashes between single quotation marks"
 
@@ -365,7 +365,7 @@ func (d *document) failAt(line, column int, problem string) error {
 	return &SyntaxError{File: d.name, Line: line, Column: max(column, 1), Problem: problem, Source: source}
 }
 
-// quote is a value in an error.
+// quote formats a value for an error message.
 func quote(node ast.Node) string {
 	switch node.(type) {
 	case *ast.SequenceNode:

@@ -13,7 +13,8 @@ func (r *RunSpec) Encoder() string {
 	return ""
 }
 
-// NameEncoder gives a run that has an encoder another name for it. Copies of the spec keep theirs.
+// NameEncoder changes the name of the run's encoder, if it has one. It replaces the section, so that copies of the spec
+// are not changed.
 func (r *RunSpec) NameEncoder(name string) {
 	switch {
 	case r.Encoder() == "":
@@ -26,10 +27,10 @@ func (r *RunSpec) NameEncoder(name string) {
 	}
 }
 
-// elsewhere stands for the place of a model where that must not count, or not be told.
+// elsewhere replaces a model's path where the path must not affect a hash, or must not be shared.
 const elsewhere = "elsewhere"
 
-// hideEncoderFolder leaves only a name of the hub.
+// hideEncoderFolder replaces the encoder's name by elsewhere, unless it is a name on the hub.
 func (r *RunSpec) hideEncoderFolder() {
 	if !strings.HasPrefix(r.Encoder(), "hf:") {
 		r.NameEncoder(elsewhere)

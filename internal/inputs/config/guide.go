@@ -25,20 +25,20 @@ type Guide struct {
 const (
 	latentFormat = 3 // the mixture needs no guide
 	LayoutFormat = 4 // the mixture leaves textures to the guide
-	TokenFormat  = 5 // both take several labels and an encoder's patch tokens
+	TokenFormat  = 5 // mixture and guide take several labels and an encoder's patch tokens
 	Format       = 6 // `dploda init` writes it
 )
 
-// Current reports that there is such a section, and that it has the format which `dploda init` writes.
+// Current reports whether the section exists and has the format that `dploda init` writes.
 func (g *Guide) Current() bool { return g != nil && g.Format == Format }
 
-// DefaultGuide is the section before its keys are read, if there is one.
+// DefaultGuide returns the defaults of the section guide.
 func DefaultGuide() *Guide { return &Guide{Share: 0.78, Steps: 48} }
 
 // DefaultEncoderSteps is what an encoder_steps of 0 means.
 const DefaultEncoderSteps = 24
 
-// MinGuideSteps has a step for each stage of the training, and a second for the means.
+// MinGuideSteps allows one step for each stage of the guide's training, and a second step for the means.
 const MinGuideSteps = 5
 
 func (r *RunSpec) checkGuide(c *checker) {

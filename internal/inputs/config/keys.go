@@ -14,13 +14,13 @@ type Key struct {
 	Path  string       // "finetune.steps"
 	Owner reflect.Type // the struct that has Field
 	Field reflect.StructField
-	Value reflect.Value // of a section that is absent: a nil pointer
+	Value reflect.Value // a nil pointer for a section that is absent
 }
 
 // Section is the struct of a section's keys; nil for a key that holds a value.
 func (k Key) Section() reflect.Type { return section(k.Field.Type) }
 
-// Type is that of the key's value, in a user's words.
+// Type describes the type of the key's value in a user's words, such as "a whole number or [height, width]".
 func (k Key) Type() string { return describe(k.Field.Type) }
 
 // Text is the key's value as YAML.
@@ -40,7 +40,7 @@ func keysOf(prefix string, v reflect.Value) (keys []Key) {
 	return keys
 }
 
-// Defaults are the three kinds of config before their files are read, with every optional section.
+// Defaults returns the defaults of the three types of config, with every optional section present.
 func Defaults() (*RunSpec, *PretrainSpec, *CompareSpec) {
 	r, p, c := withSections(defaultRun()), withSections(defaultPretrain()), withSections(defaultCompare())
 	return &r, &p, &c

@@ -1,12 +1,12 @@
 package config
 
-// LabelStatistics configures the release of which labels go together. Every run with several labels makes it.
+// LabelStatistics configures the release of which labels go together. Every run with several labels has that release.
 type LabelStatistics struct {
 	// Share sets the noise of the labels' frequencies and pairwise relations, so that they alone would cost this fraction of privacy.epsilon.
 	Share float64 `yaml:"share"`
 }
 
-// DefaultLabelStatistics also holds without the section.
+// DefaultLabelStatistics returns the defaults of the section labels, which also apply if the section is absent.
 func DefaultLabelStatistics() *LabelStatistics { return &LabelStatistics{Share: 0.1} }
 
 func (r *RunSpec) checkLabelStatistics(c *checker) {

@@ -1,9 +1,9 @@
-// Package config reads the YAML files that describe runs. It is the one place
-// where defaults are filled in and values are checked: what it returns is
-// possible. A key comes from a flag, else the environment (DPLODA_ and the key
-// in capitals: DPLODA_PRIVACY_EPSILON), else the file, else the default; flags
-// are set on the returned spec, which is then validated again. A run's file
-// may ask for tuned defaults, which the caller then supplies (see WithTuned).
+// Package config reads the YAML files that describe runs. It is the only place where defaults are filled in and values
+// are checked.
+//
+// A key's value comes from a flag, else from the environment (privacy.epsilon is DPLODA_PRIVACY_EPSILON), else from the
+// file, else from the default. The caller sets flags on the returned spec, and validates it again. A run's file may ask
+// for tuned defaults, which the caller then supplies (see WithTuned).
 package config
 
 import (
@@ -31,8 +31,7 @@ func LoadRun(path string) (*RunSpec, error) {
 	return load(path, ParseRun, func(r *RunSpec) *Data { return &r.Data })
 }
 
-// ParseRun is LoadRun for a file's content; name stands for it in errors, and
-// env may be nil.
+// ParseRun is LoadRun for a file's content. Errors call the file name, and env may be nil.
 func ParseRun(name string, content []byte, env Lookup) (*RunSpec, error) {
 	spec := defaultRun()
 	return parse(name, content, env, &spec)
@@ -56,8 +55,8 @@ func load[S any](path string, parse func(string, []byte, Lookup) (*S, error), da
 	return spec, err
 }
 
-// PlaceBeside notes the folder of the config file. A manifest or cohort there gets its whole path, by which
-// workers and coordinators find it, and which no file in the working directory can shadow.
+// PlaceBeside records the folder of the config file. If the manifest or the cohort's list lies there, its path is made
+// absolute, so that workers and coordinators find it and no file in the working directory can shadow it.
 func (d *Data) PlaceBeside(folder string) {
 	d.Beside = folder
 	for _, list := range []*string{&d.Manifest, &d.Cohort} {
@@ -71,7 +70,7 @@ func (d *Data) PlaceBeside(folder string) {
 	}
 }
 
-// ReadRun is what a run's file says, whatever the environment does.
+// ReadRun reads a run's file and ignores the environment.
 func ReadRun(path string) (*RunSpec, error) {
 	content, err := read(path)
 	if err != nil {
@@ -145,9 +144,9 @@ func parse[T any, S spec[T]](name string, content []byte, env Lookup, s S) (S, e
 	return s, nil
 }
 
-// setValue sets a key's field to what its value in a file would mean. A text is taken as it
-// is, unless it stands between quotation marks: a # in a path begins no comment. An empty
-// value takes a text away and leaves others as they are.
+// setValue sets a key's field to what text would mean as its value in a file. A string is taken literally unless it is
+// quoted, so a # in a path begins no comment. Empty text clears a string, and leaves a field of any other type
+// unchanged.
 func setValue(key, text string, field reflect.Value) error {
 	text = strings.TrimSpace(text)
 	isText := field.Kind() == reflect.String

@@ -12,7 +12,7 @@ type Margins string
 // MarginsForm continues a sentence that begins with the key or flag.
 const MarginsForm = "must be percentages for some of top, bottom, left and right, such as top=12,left=5, that leave some of the image"
 
-// Percent are the margins at the top, bottom, left and right.
+// Percent returns the margins at the top, bottom, left and right.
 func (m Margins) Percent() (sides [4]float64, ok bool) {
 	for part := range strings.SplitSeq(string(m), ",") {
 		name, value, _ := strings.Cut(part, "=")

@@ -7,21 +7,22 @@ import (
 	"github.com/goccy/go-yaml/token"
 )
 
-// This file finds values that YAML accepts, but reads otherwise than people mean them.
+// This file finds values that YAML accepts, but reads differently from what people mean.
 
-// octal is a number that people mean as decimal and YAML 1.1 does not.
+// octal matches a number such as 010, which people mean as decimal and YAML 1.1 reads as octal.
 var octal = regexp.MustCompile(`^[-+]?0[0-7]+$`)
 
-// swallowed is a plain text that goes on with what looks like the next entry or key.
+// swallowed matches an unquoted string that continues with what looks like the next list entry or key, as after a wrong
+// indentation.
 var swallowed = regexp.MustCompile(`\n *(- |\w+:)`)
 
 func backslash(escape string) string {
 	return "between double quotation marks a backslash begins an escape, here " + escape + ": put Windows paths between single ones"
 }
 
-// escape returns the first escape in a double-quoted text that nobody means: one
-// for a character that no config needs, or one without its digits, for which the library
-// makes up a character. "C:\Patients" and "D:\new" hold one each.
+// escape returns the first unintended backslash escape in a double-quoted string, such as those in "C:\Patients" and
+// "D:\new". An escape counts as unintended if no config needs its character, or if it lacks its digits, in which case
+// the library would make a character up.
 func (d *document) escape(at *token.Token) string {
 	if at.Type != token.DoubleQuoteType || !strings.Contains(at.Origin, `\`) {
 		return ""

@@ -18,13 +18,13 @@ type Mixture struct {
 	Blobs bool `yaml:"blobs,omitempty"`
 }
 
-// Current reports that there is such a section, and that it has the format which `dploda init` writes.
+// Current reports whether the section exists and has the format that `dploda init` writes.
 func (m *Mixture) Current() bool { return m != nil && m.Format == Format }
 
-// ForLatents reports that there is such a section, and that it has the format which needs no guide.
+// ForLatents reports whether the section exists and has format 3, which needs no guide.
 func (m *Mixture) ForLatents() bool { return m != nil && (m.Format == 0 || m.Format == latentFormat) }
 
-// DefaultMixture is the section before its keys are read, if there is one.
+// DefaultMixture returns the defaults of the section mixture.
 func DefaultMixture() *Mixture { return &Mixture{Share: 0.8, Noise: 3} }
 
 // MaxMixtureNoise bounds mixture.noise.

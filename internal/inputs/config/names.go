@@ -9,7 +9,7 @@ import (
 	"github.com/dploda/dploda/internal/data/regions"
 )
 
-// Names are those that a joint run has in the place of a site's own.
+// Names map a site's own names of classes, kinds, labels and values to their names in a joint run.
 type Names []Name
 
 // Name is an entry of Sites.Names.
@@ -44,7 +44,7 @@ func (all Names) index(in, own string) int {
 	return slices.IndexFunc(all, func(n Name) bool { return n.In == in && n.Own == own })
 }
 
-// A Renumbering takes a site's own indices to those of the joint run.
+// A Renumbering maps a site's own indices of classes, kinds, attributes and values to their indices in the joint run.
 type Renumbering struct {
 	Classes, Kinds []int
 	Attributes     []int
@@ -93,7 +93,8 @@ func (all Names) indices(in, what string, own, joint []string) (found []int, _ e
 	return found, nil
 }
 
-// valueIndices finds a label's values among the joint ones. No and yes count by their places, however they are spelt.
+// valueIndices finds a label's values among the joint ones. The two values of a yes-or-no label match by position,
+// however they are spelt, unless Names maps them.
 func (all Names) valueIndices(own, joint attributes.Attribute) (found []int, _ error) {
 	isYesNo := func(k attributes.Kind) bool { return k == attributes.Binary || k == attributes.Item }
 	in := InValues(own.Name)

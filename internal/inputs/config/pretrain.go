@@ -117,8 +117,8 @@ type Train struct {
 	// TimePower draws the diffusion time as a uniform number to this power: above 1, low noise is
 	// trained more.
 	TimePower float64 `yaml:"time_power"`
-	// PrototypeClusters above 1 makes the prototype of an image the mean of those like
-	// it, as if its class had up to this number of clusters; else it is the mean of any.
+	// PrototypeClusters, if above 1, makes an image's prototype the mean of similar images, as if its class had up to
+	// this number of clusters. Otherwise it is the mean of any images of the class.
 	PrototypeClusters int `yaml:"prototype_clusters,omitempty"`
 	// Handwriting draws each image anew; nil: images are trained on as they are.
 	Handwriting *Handwriting `yaml:"handwriting,omitempty"`
@@ -203,8 +203,7 @@ func (p *PretrainSpec) defaultMix() Mix {
 	return Mix{None: 0.15, Class: 0.85}
 }
 
-// Validate reports the first impossible value. LoadPretrain has called it; who
-// changes a spec calls it again.
+// Validate reports the first impossible value. LoadPretrain calls it; call it again after changing a spec.
 func (p *PretrainSpec) Validate() error {
 	var c checker
 	c.name("name", p.Name)

@@ -6,10 +6,10 @@ type Regions struct {
 	Share float64 `yaml:"share"`
 }
 
-// DefaultRegions is the section before its keys are read, if there is one.
+// DefaultRegions returns the defaults of the section regions.
 func DefaultRegions() *Regions { return &Regions{Share: 0.45} }
 
-// checkRegions refuses the methods that would drop the annotations.
+// checkRegions refuses the methods that would ignore data.annotations.
 func (r *RunSpec) checkRegions(c *checker) {
 	if r.Data.Annotations == nil {
 		c.require("regions", r.Regions == nil, "has no effect without data.annotations")

@@ -9,8 +9,7 @@ import (
 	"github.com/goccy/go-yaml"
 )
 
-// Resolved is the run as a config file that says all of it: it gives the same run
-// wherever it is read (see textOf).
+// Resolved returns the run as a complete config file, which gives the same run wherever it is read (see textOf).
 func (r *RunSpec) Resolved() []byte { return marshal(r.text(sameRun)) }
 
 // Shareable is the part of the resolved config that may leave with the results:
@@ -33,7 +32,7 @@ func (r *RunSpec) Shareable() []byte {
 	return marshal(text)
 }
 
-// DiffersFrom returns the keys in which Shareable differs from an earlier result of it.
+// DiffersFrom returns the keys in which r.Shareable() differs from shareable, a text that Shareable returned earlier.
 func (r *RunSpec) DiffersFrom(shareable string) []string {
 	var then, now any
 	_ = yaml.Unmarshal([]byte(shareable), &then) // a damaged text differs in all keys
@@ -66,12 +65,12 @@ func onlyKeys(text yaml.MapSlice, keys []string) yaml.MapSlice {
 	return slices.DeleteFunc(text, func(item yaml.MapItem) bool { return !slices.Contains(keys, item.Key.(string)) })
 }
 
-// Resolved is the pre-training as a config file that says all of it.
+// Resolved returns the pre-training as a complete config file.
 func (p *PretrainSpec) Resolved() []byte { return marshal(p.text(samePretrain)) }
 
-// Hash identifies what the run computes, whichever version computes it. Left out is how it
-// does so (workers, checkpoint_every, data.skip_checks), which may change when it is resumed, and where files
-// lie: they may be on another machine by then, and a run compares what is in them.
+// Hash identifies what the run computes, in every version of dploda. It leaves out the keys that may change when the
+// run is resumed: workers, checkpoint_every, data.skip_checks and all paths. The run compares the files' contents
+// instead of their paths.
 func (r *RunSpec) Hash() string {
 	return hash(r.text(func(r RunSpec) RunSpec {
 		r.Workers, r.CheckpointEvery, r.Data.SkipChecks = Workers{}, 0, nil
@@ -83,8 +82,8 @@ func (r *RunSpec) Hash() string {
 	}))
 }
 
-// Hash identifies what the pre-training computes. Left out are the pictures on its way, what
-// lies beside the network, and where its start or a finished autoencoder lies, which says nothing of these.
+// Hash identifies what the pre-training computes. It leaves out grids and knowledge, which do not change the network,
+// and the paths in start and autoencoder.from.
 func (p *PretrainSpec) Hash() string {
 	text := p.text(func(p PretrainSpec) PretrainSpec {
 		p.Start, p.Knowledge = "", nil
@@ -99,8 +98,8 @@ func (p *PretrainSpec) Hash() string {
 func sameRun(r RunSpec) RunSpec                { return r }
 func samePretrain(p PretrainSpec) PretrainSpec { return p }
 
-// text is the run after part, which also takes out of the defaults what it takes out of
-// the run.
+// text returns the canonical text of the run. part clears the keys that are to be left out; it is applied to the
+// defaults too.
 func (r *RunSpec) text(part func(RunSpec) RunSpec) yaml.MapSlice {
 	return textOf(part(*r), part(withSections(defaultRun())), FrozenRunKeys)
 }

@@ -43,7 +43,7 @@ type RunSpec struct {
 	CheckpointEvery int `yaml:"checkpoint_every"`
 
 	Overrides []Override `yaml:"-"` // the keys that the file does not decide
-	// EncoderFolder is where this machine has an encoder that the file names otherwise: on the hub, or by a hash.
+	// EncoderFolder is the encoder's folder on this machine, if the file names the encoder by a hub name or a hash.
 	EncoderFolder string `yaml:"-"`
 
 	file *document `yaml:"-"` // of a spec that needs tuning
@@ -166,8 +166,8 @@ type Evaluate struct {
 	HoldOut float64 `yaml:"hold_out"`
 	// Choose selects the epoch with the best validation accuracy, or the last. Real test images never affect the choice.
 	Choose string `yaml:"choose"`
-	// Baselines trains the classifiers that the run's own is compared with, for images declared
-	// public. They take longer than it does.
+	// Baselines trains further classifiers for comparison, if the images are declared public. They take longer than the
+	// run's own classifier.
 	Baselines bool `yaml:"baselines"`
 	// Features names the public network in whose features the Fréchet distance is computed: a file from 'dploda features',
 	// builtin:NAME, or a ResNet's folder or hf: name. Without it no distance is computed.
@@ -200,7 +200,7 @@ type Workers struct {
 	// Speeds gives the relative speed of one worker for each entry of Kinds.
 	Speeds []float64 `yaml:"speeds,omitempty"`
 	// SingleKind keeps a cluster's job on the device type that it begins on, so that its bytes do not depend on the
-	// workers. Those of other types stay idle, and the job waits if it has none of its own.
+	// workers. Workers of other types stay idle, and the job waits if no worker has its type.
 	SingleKind bool `yaml:"single_kind,omitempty"`
 	// MicroBatch is the number of examples that a device computes at once. With 0 the device chooses.
 	MicroBatch int `yaml:"micro_batch"`
@@ -262,8 +262,7 @@ func (r *RunSpec) fill() {
 	}
 }
 
-// Validate reports the first impossible value. LoadRun has called it; who
-// changes a spec calls it again.
+// Validate reports the first impossible value. LoadRun calls it; call it again after changing a spec.
 func (r *RunSpec) Validate() error {
 	var c checker
 	c.name("name", r.Name)

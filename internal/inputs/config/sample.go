@@ -22,11 +22,12 @@ type Sample struct {
 	Tune bool `yaml:"tune,omitempty" json:"tune,omitempty"`
 	// Eta sets how much fresh noise the ddim sampler adds: none at 0, and as much as ddpm at 1.
 	Eta float64 `yaml:"eta" json:"eta"`
-	// Unrounded gives each value 16 bits. It follows from the formats of `dploda sample`, and is no key.
+	// Unrounded gives each pixel value 16 bits. It is not a key of the config: `dploda sample` sets it for output
+	// formats that need it.
 	Unrounded bool `yaml:"-" json:"unrounded,omitempty"`
 }
 
-// NetworkSteps counts the refinement too.
+// NetworkSteps returns the denoising steps of an image, including the one for RefineNoise.
 func (s Sample) NetworkSteps() int {
 	if s.RefineNoise > 0 {
 		return s.Steps + 1

@@ -12,7 +12,7 @@ import (
 // SampleJob is the config of a cluster's job that samples from a finished run, or trains its
 // classifier again. Its options are the flags of `sample` and `retrain`; what it leaves out is as in the run.
 type SampleJob struct {
-	// The run is a complete job, by its whole id, or else uploaded files, by their hashes.
+	// Either Job is the whole id of a complete job, or the other three are the hashes of uploaded files.
 	Job     string `json:"job,omitempty"`
 	Share   string `json:"share,omitempty"`
 	Base    string `json:"base,omitempty"`

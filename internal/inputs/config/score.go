@@ -22,7 +22,7 @@ type Score struct {
 	Parallel bool `yaml:"parallel"`
 }
 
-// DefaultScore is the section before its keys are read, if there is one.
+// DefaultScore returns the defaults of the section score.
 func DefaultScore() *Score { return &Score{HeldOut: 0.1, Epsilon: 0.3} }
 
 func (s Score) check(c *checker) {
@@ -30,8 +30,8 @@ func (s Score) check(c *checker) {
 	c.require("score.epsilon", s.Epsilon > 0 && s.Epsilon <= 1000, "must be more than 0 and at most 1000, not %v", s.Epsilon)
 }
 
-// Nominal is the declared number of the units that the run trains on: data_share of those that
-// are not held out. Like data.nominal_size it is no count. In a joint run it is that of all sites.
+// Nominal returns the declared number of units that the run trains on: data_share of those that are not held out. Like
+// data.nominal_size it is public, and not a count of the data. In a joint run it covers all sites.
 func (r *RunSpec) Nominal() int {
 	if r.Sites != nil {
 		return r.Sites.Units()
@@ -92,7 +92,8 @@ func (r *RunSpec) checkParts(c *checker) {
 		"must be at most the %d %s that data_share and score leave of data.nominal_size, not %d", r.Nominal(), r.Data.counted(), r.Finetune.Batch)
 }
 
-// ParallelObstacle says why neighbouring data sets can differ in both the scored units and the others; "" if they cannot.
+// ParallelObstacle says why the score cannot be composed in parallel with training: how two neighbouring data sets
+// could differ in both the scored units and the training units. It returns "" if they cannot.
 func (r *RunSpec) ParallelObstacle() string {
 	switch {
 	case r.Privacy.Adjacency == ReplaceOne:
@@ -105,7 +106,8 @@ func (r *RunSpec) ParallelObstacle() string {
 	return ""
 }
 
-// trainsInTestFolder need not look the other way: training skips a test folder within its own.
+// trainsInTestFolder reports whether the training folder lies within a test folder. The reverse is harmless: training
+// skips a test folder within its own.
 func trainsInTestFolder(s Split) bool {
 	for folder := path.Clean(filepath.ToSlash(s.Train)); folder != path.Dir(folder); folder = path.Dir(folder) {
 		for _, pattern := range s.Test {

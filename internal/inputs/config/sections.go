@@ -2,14 +2,14 @@ package config
 
 import "reflect"
 
-// sectionDefaults are the optional sections that begin with other values than zero.
+// sectionDefaults returns the defaults of each optional section whose defaults are not all zero.
 func sectionDefaults() []any {
 	return append(supersededDefaults(),
 		DefaultMixture(), DefaultGuide(), DefaultRegions(), DefaultDirect(), DefaultScore(), DefaultLabelStatistics(), DefaultAutoencoder())
 }
 
-// newSection returns a pointer of type t to a section before its keys are read, and whether
-// sectionDefaults has it.
+// newSection returns a pointer of type t to a section with its defaults, and whether sectionDefaults lists that
+// section.
 func newSection(t reflect.Type) (section reflect.Value, listed bool) {
 	for _, s := range sectionDefaults() {
 		if reflect.TypeOf(s) == t {

@@ -30,8 +30,9 @@ type Sites struct {
 	Attributes attributes.Columns `yaml:"attributes,omitempty"`
 	// Kinds lists the categories of masks or boxes of all sites together.
 	Kinds []string `yaml:"kinds,omitempty"`
-	// Names lists this site's classes, kinds, labels and values that the joint run calls otherwise. Each has the
-	// keys own, joint and in, which is classes, kinds, labels or "values of COLUMN". Without in, it holds for all of these.
+	// Names lists this site's classes, kinds, labels and values that have another name in the joint run. Each entry has
+	// the keys own, joint and in. The key in is classes, kinds, labels or "values of COLUMN"; without it, the entry
+	// holds for all of these.
 	Names Names `yaml:"names,omitempty"`
 	// GroupKey is the key by which sites check the relay's totals, encrypted under this site's run secret.
 	GroupKey string `yaml:"group_key"`
@@ -63,7 +64,7 @@ func (r *RunSpec) SharesScore() bool { return r.Sites != nil && r.Sites.JointSco
 // Hosts reports whether this site has proposed the run, and so chosen its budget.
 func (s *Sites) Hosts() bool { return s.Index() == 0 }
 
-// Units is the declared number that all sites train on.
+// Units returns the declared number of training units at all sites together.
 func (s *Sites) Units() (n int) {
 	for _, site := range s.Roster {
 		n += site.Units
@@ -81,15 +82,15 @@ func (s *Sites) LeftOut() (set uint64) {
 	return set
 }
 
-// ID is Run of a valid section.
+// ID returns Run as bytes. The section must be valid.
 func (s *Sites) ID() (id [16]byte) {
 	b, _ := hex.DecodeString(s.Run)
 	copy(id[:], b)
 	return id
 }
 
-// JointData is Data with the classes, labels and categories that the synthetic images have:
-// in a joint run those of all sites. No image can be read by it.
+// JointData returns Data with the classes, labels and categories of the synthetic images, which in a joint run are
+// those of all sites. Do not use the result to read images.
 func (r *RunSpec) JointData() Data {
 	d, s := r.Data, r.Sites
 	if s == nil {
@@ -102,8 +103,8 @@ func (r *RunSpec) JointData() Data {
 	return d
 }
 
-// TakeSettings copies from another site's config the sections that decide the model, and evaluate,
-// which suits it. They name no path, but for a base or an encoder in a folder.
+// TakeSettings copies from another site's config the sections that decide the model, and the section evaluate, which
+// must suit that model. They name no path, except for a base or an encoder in a folder.
 func (r *RunSpec) TakeSettings(from *RunSpec) {
 	r.Name, r.Seed, r.DataShare, r.Base, r.Image, r.Thumbnail = from.Name, from.Seed, from.DataShare, from.Base, from.Image, from.Thumbnail
 	r.Privacy.Epsilon, r.Privacy.Delta, r.Privacy.Adjacency = from.Privacy.Epsilon, from.Privacy.Delta, from.Privacy.Adjacency
@@ -112,7 +113,8 @@ func (r *RunSpec) TakeSettings(from *RunSpec) {
 	r.Evaluate.Features = ""
 }
 
-// Agreed is the text that all sites of a joint run must have in common. Base and encoder count by their hashes instead.
+// Agreed returns the text that all sites of a joint run must have in common. It leaves out the base and the encoder,
+// which the sites compare by their hashes.
 func (r *RunSpec) Agreed() []byte {
 	common, s := defaultRun(), *r.Sites.hashed()
 	common.TakeSettings(r)

@@ -17,7 +17,7 @@ func Square(side int) Size { return Size{side, side} }
 
 var sizeType = reflect.TypeFor[Size]()
 
-// short is the form in a file.
+// short returns the side of a square, and else [height, width].
 func (s Size) short() any {
 	if s[0] == s[1] {
 		return s[0]

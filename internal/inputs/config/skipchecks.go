@@ -26,8 +26,8 @@ func (d *Data) checkSkipped(c *checker) {
 	}
 }
 
-// EnforcedChecks lists the checks that refuse a new run on the data. The others only warn. A cohort inherits
-// its classes, so it may lack one.
+// EnforcedChecks lists the checks whose failure refuses a new run on the data. The others only warn. So does
+// empty_class for a cohort, which inherits its classes and may lack one.
 func (d *Data) EnforcedChecks() []string {
 	if d.Public {
 		return nil

@@ -14,7 +14,8 @@ const DefaultsTuned = "tuned"
 var ErrNeedsTuning = errors.New("a config with 'defaults: tuned' cannot be taken here: " +
 	"give the whole config, which 'dploda run --dry-run' prints")
 
-// tunedSections hold the keys that have tuned values. The networks that they name are decisions, and have none.
+// tunedSections are the sections whose keys have tuned values. networkKeys are the exceptions: they name networks,
+// which the user chooses.
 var (
 	tunedSections = []string{"mixture", "guide", "regions", "adapter", "finetune", "sample", "evaluate"}
 	networkKeys   = []string{"guide.encoder", "evaluate.features"}
@@ -57,8 +58,8 @@ func (r *RunSpec) ResetTraining() {
 	r.Evaluate = fixed.Evaluate
 }
 
-// WithTuned returns the run whose left-out keys have the values that they have in tuned. The result says all of
-// its values, so its text and hash are those of a config that writes them out.
+// WithTuned returns r with each key that its file leaves out set to the value in tuned. The result has the same text
+// and hash as a config that writes all these values out.
 func (r *RunSpec) WithTuned(tuned *RunSpec) (*RunSpec, error) {
 	if !r.NeedsTuning() {
 		return r, nil
@@ -95,7 +96,7 @@ func (r *RunSpec) keepFile(file *document) {
 	}
 }
 
-// checkTuningInputs checks the values from which the tuned ones follow, beyond data and privacy.
+// checkTuningInputs checks the keys outside data and privacy on which the tuned values depend.
 func (r *RunSpec) checkTuningInputs(c *checker) {
 	if r.Image != nil {
 		c.shape("image", r.Image)
