@@ -20,10 +20,10 @@ import (
 	"github.com/dploda/dploda/internal/format/terminal"
 )
 
-// Annotations are what the owner says of masks or boxes before they are surveyed.
+// Annotations holds what the owner has said about masks or boxes, by init's flags.
 type Annotations struct {
-	// Places are folders, files, names with * for anything, or IMAGES=AT as in annotation.Spec.Places.
-	// Kinds are NAME or NAME=VALUES, and Columns ROLE=COLUMN.
+	// Each of Places is a folder, a file, a name with * as a wildcard, or IMAGES=AT as in annotation.Spec.Places. Each
+	// of Kinds is NAME or NAME=VALUES. Each of Columns is ROLE=COLUMN.
 	Places, Kinds, Columns []string
 	Missing                string
 	// Boxes and Unturned are as in annotation.Spec. With None, no annotation is read.
@@ -32,7 +32,7 @@ type Annotations struct {
 	Outlines, Upright bool
 }
 
-// Asked reports that the owner counts on annotations.
+// Asked reports whether the owner has given any flag that expects annotations.
 func (a Annotations) Asked() bool {
 	return a.Places != nil || a.Kinds != nil || a.Columns != nil || a.Missing != "" || a.Boxes || a.Unturned
 }
@@ -47,14 +47,14 @@ func (a Annotations) names(file string) bool {
 	return slices.ContainsFunc(a.Places, func(place string) bool {
 		if _, at, ok := strings.Cut(place, "="); ok {
 			pattern := strings.NewReplacer(`\*\*/`, "(.*/)?", `\*\*`, ".*", `\*`, "[^/]*", "NAME", "[^/]+").Replace(regexp.QuoteMeta(at))
-			named, _ := regexp.MatchString(`^`+pattern+`([-_ ]?\d+)?(\.[^/]*)?$`, file) // what is no pattern names nothing
+			named, _ := regexp.MatchString(`^`+pattern+`([-_ ]?\d+)?(\.[^/]*)?$`, file) // an invalid pattern matches nothing
 			return named
 		}
 		return strings.HasPrefix(file+"/", path.Clean(place)+"/") || matchesPart([]string{place}, file)
 	})
 }
 
-// matchesPart reports whether the name of a file, or of a folder above it, is like one of some patterns.
+// matchesPart reports whether one of the patterns matches the name of a file, or of a folder above it.
 func matchesPart(patterns []string, file string) bool {
 	return slices.ContainsFunc(strings.Split(file, "/"), func(part string) bool {
 		return slices.ContainsFunc(patterns, func(pattern string) bool { ok, _ := path.Match(pattern, part); return ok })
@@ -64,13 +64,14 @@ func matchesPart(patterns []string, file string) bool {
 var (
 	noMask       = regexp.MustCompile(`(?i)superpixel|overlay|segmentationobject|visuali[sz]`)
 	noObjects    = regexp.MustCompile(`(?i)^(captions|image_info)|submission`)
-	otherObjects = regexp.MustCompile(`(?i)^(person_keypoints|panoptic).*\.json$`) // which COCO has beside its instances
+	otherObjects = regexp.MustCompile(`(?i)^(person_keypoints|panoptic).*\.json$`) // COCO ships these beside its instances file
 	formatColumn = regexp.MustCompile(`^(b?box(format|mode)|format)$`)
-	counterName  = regexp.MustCompile(`(?i)^(id|frame|name)$`) // which may number the rows, or name categories
+	counterName  = regexp.MustCompile(`(?i)^(id|frame|name)$`) // such a column may number the rows, or name categories
 	flawless     = regexp.MustCompile(`(?i)^(good|ok|normal|healthy|negative|no[-_ ]?(defect|tumou?r|finding|lesion)s?|defect[-_ ]?free)$`)
 )
 
-// findAnnotations sets Annotations, without their kinds, to the first format that it finds. masks and doubtful are those of masksOf.
+// findAnnotations sets p.Annotations, without their kinds, to the first format that it finds. masks and doubtful are
+// the results of masksOf.
 func (p *Proposal) findAnnotations(t datadir.Dir, all []datadir.File, masks, doubtful []string) error {
 	given := &p.given.Annotations
 	given.Places = slices.Clone(given.Places)
@@ -114,7 +115,8 @@ func (p *Proposal) findAnnotations(t datadir.Dir, all []datadir.File, masks, dou
 	return p.ignoreMasks()
 }
 
-// sortFiles sets Images and NameFiles. It returns the files that may be annotations, and these by their formats.
+// sortFiles sets p.Images and p.NameFiles. It returns the files that may be annotations, both by format and as one
+// list.
 func (p *Proposal) sortFiles(all []datadir.File, masks []string) (byFormat map[string][]string, others []string) {
 	given, byFormat := p.given.Annotations, map[string][]string{}
 	for _, f := range all {
@@ -139,7 +141,7 @@ func (p *Proposal) sortFiles(all []datadir.File, masks []string) (byFormat map[s
 	return byFormat, others
 }
 
-// within cuts the data folder off a path that was typed with it.
+// within removes the data folder from the start of a path, if the owner typed it: data/masks becomes masks.
 func within(t datadir.Dir, place string) string {
 	if _, err := fs.Stat(t, place); err == nil || strings.Contains(place, "=") {
 		return place
@@ -153,7 +155,7 @@ func within(t datadir.Dir, place string) string {
 	return place
 }
 
-// pair finds the places of one format among the files that are called like it.
+// pair pairs the images with the files whose endings belong to one format.
 func (p *Proposal) pair(t datadir.Dir, format string, files []string) *pairing {
 	given := p.given.Annotations
 	one := &pairing{Dir: t, images: p.Images, covered: map[string]*coverage{}, claimed: map[string]bool{},
@@ -202,14 +204,15 @@ func (p *Proposal) pair(t datadir.Dir, format string, files []string) *pairing {
 	return one
 }
 
-// boxTablesAmong returns the tables that have the columns of the first with boxes, and sets these.
+// boxTablesAmong finds the first table with columns of boxes, and stores those in *columns. It returns all tables that
+// have the same columns.
 func (p *Proposal) boxTablesAmong(t datadir.Dir, files []string, columns *annotation.Columns) (tables []string) {
-	// Hugging Face's metadata repeats what other tables say.
+	// Hugging Face's metadata.jsonl repeats what other tables say, so try it last.
 	slices.SortStableFunc(files, func(a, b string) int { return strings.Count(a, "metadata.jsonl") - strings.Count(b, "metadata.jsonl") })
 	for _, file := range files {
-		names, first, _ := columnsOf(t, file) // likeAnnotation reports that
+		names, first, _ := columnsOf(t, file) // likeAnnotation reports an unreadable table
 		c := boxColumnsOf(names, first, p.given.Annotations.Columns)
-		if (hasBoxes(names) || c.Box != nil) && !slices.Contains(names, annotation.ObjectBoxes) { // that has a row for each image, with its labels
+		if (hasBoxes(names) || c.Box != nil) && !slices.Contains(names, annotation.ObjectBoxes) { // a table with ObjectBoxes has a row for each image, and may hold its labels
 			p.boxTables = append(p.boxTables, file)
 		}
 		if columns.Box == nil && c.Box != nil && c.Image != "" {
@@ -225,7 +228,8 @@ func (p *Proposal) boxTablesAmong(t datadir.Dir, files []string, columns *annota
 	return tables
 }
 
-// boxColumnsOf guesses the columns that the owner has not given as ROLE=COLUMN. Box is nil if one of those is absent.
+// boxColumnsOf guesses the columns that the owner has not given as ROLE=COLUMN. The result's Box is nil if a given
+// column is absent.
 func boxColumnsOf(names, first, given []string) annotation.Columns {
 	roles := map[string]string{}
 	for _, pair := range given {
@@ -275,7 +279,8 @@ func (a Annotations) CheckColumns() error {
 	return nil
 }
 
-// declareFlawless says that the images in a folder such as good have no regions, if none has an annotation.
+// declareFlawless declares that the images in a folder named like "good" or "normal" have no regions, if none of them
+// has an annotation.
 func (p *Proposal) declareFlawless() {
 	folders, images := groupImages(p.annotated.images, func(image string) string { return flawless.FindString(path.Base(path.Dir(image))) })
 	for _, folder := range folders {
@@ -311,13 +316,15 @@ func (p *Proposal) ignoreMasks() error {
 	return nil
 }
 
-// annotatedOutside reports that some annotations do not lie in a folder, which so cannot stand for the whole.
+// annotatedOutside reports whether some annotations lie outside a folder, in which case that folder is not the whole
+// data set.
 func (p *Proposal) annotatedOutside(folder string) bool {
 	return p.annotated != nil && slices.ContainsFunc(slices.Collect(maps.Keys(p.annotated.claimed)), func(file string) bool { return !strings.HasPrefix(file, folder+"/") })
 }
 
-// labelTables are those of some tables that may label whole images. Beside annotations, text, JSON and
-// XML files are theirs, unless the owner asks for labels.
+// labelTables returns the tables that may label whole images. In a folder with annotations it drops text, JSON and XML
+// files and tables of boxes. If the owner has asked for a table of labels, it drops only the files that the annotations
+// use.
 func (p *Proposal) labelTables(tables []string) []string {
 	if p.Annotations == nil {
 		return tables
@@ -330,7 +337,8 @@ func (p *Proposal) labelTables(tables []string) []string {
 	})
 }
 
-// proposeAnnotated lays out annotated images whose folders are no classes, and reports whether they are such.
+// proposeAnnotated proposes a layout for annotated images whose folders are not classes. It reports whether the images
+// are of that sort.
 func (p *Proposal) proposeAnnotated(t datadir.Dir, all []datadir.File) bool {
 	if p.Annotations == nil || p.Layout.Table != (layout.Table{}) {
 		return false
@@ -379,7 +387,8 @@ func (p *Proposal) proposeAnnotated(t datadir.Dir, all []datadir.File) bool {
 	return true
 }
 
-// splitOfParts holds out the first of test and val that has annotations.
+// splitOfParts makes a split of folders such as train, val and test. parts says whether each has annotations. With a
+// single training folder, only the first held-out folder that has annotations is tested on.
 func splitOfParts(root string, parts map[string]bool) layout.Split {
 	var train, held []string
 	for _, part := range slices.Sorted(maps.Keys(parts)) {

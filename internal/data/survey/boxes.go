@@ -13,14 +13,14 @@ var (
 	coordinateColumn = regexp.MustCompile(`^(b?box|roi)?([xy](min|max|[12]|c|center|centre|tl|br)?|(min|max|c|center|centre)[xy]|left|top|right|bottom|w|h|width|height)$`)
 )
 
-// hasBoxes judges a table by the names of its columns.
+// hasBoxes reports whether a table's column names suggest boxes.
 func hasBoxes(columns []string) bool {
 	coordinates := slices.DeleteFunc(slices.Clone(columns), func(name string) bool { return !coordinateColumn.MatchString(plain(name)) })
 	return len(coordinates) >= 4 || slices.ContainsFunc(columns, func(name string) bool { return boxColumn.MatchString(plain(name)) })
 }
 
-// mentionBoxes asks about a table whose rows are boxes. Once the owner has named the column of the
-// classes, it only remarks on it.
+// mentionBoxes warns that a table's rows are boxes, whose labels would go to the whole image. That is a question, or
+// only a remark once the owner has named the column of the classes.
 func (f *tableFacts) mentionBoxes(p *Proposal, labelGiven bool) {
 	if !hasBoxes(f.names()) {
 		return

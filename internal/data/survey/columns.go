@@ -13,11 +13,12 @@ import (
 	"github.com/dploda/dploda/internal/data/table"
 )
 
-// tableFacts are what a table tells of images and classes.
+// tableFacts holds what a table shows about images and classes.
 type tableFacts struct {
 	spec    layout.Table // without Label
 	columns []columnFacts
-	// image is the column that names the images, and rival another that may; -1: none.
+	// image is the index of the column that names the images, and rival that of another column which may name them too.
+	// Each is -1 if there is none.
 	image, rival int
 	rows         int
 	source       *table.Table
@@ -30,7 +31,7 @@ type columnFacts struct {
 	values map[string]int // how often each stands in the column; nil: too many
 }
 
-// mostValues is how many classes a column can hold that was not named as one.
+// mostValues is the most different values that a column may have to be guessed as the classes.
 const mostValues = 1000
 
 // countValues reads a table once.
@@ -55,7 +56,8 @@ func countValues(rows *table.Table) (*tableFacts, error) {
 	return f, nil
 }
 
-// splitColumn is a column other than label that says which rows are held out, and by which values.
+// splitColumn finds a column, other than label, that says which rows are held out. It returns the column's index and
+// the values that mean held out.
 func (f *tableFacts) splitColumn(label string) (column int, values []string) {
 	for i, c := range f.columns {
 		name := plain(c.name)
@@ -79,7 +81,8 @@ func (f *tableFacts) splitColumn(label string) (column int, values []string) {
 	return -1, nil
 }
 
-// isCelebAPartition knows the column of list_eval_partition, in which 1 stands for validation and 2 for tests.
+// isCelebAPartition recognises the column of CelebA's list_eval_partition, in which 1 means validation and 2 means
+// test.
 func (f *tableFacts) isCelebAPartition(c columnFacts) bool {
 	return strings.HasSuffix(plain(c.name), "partition") && c.values["0"] > 0 &&
 		slices.ContainsFunc(f.joins, func(j layout.Join) bool { return strings.Contains(j.File, "list_eval_partition") })
@@ -104,11 +107,10 @@ var (
 	otherCell  = regexp.MustCompile(`^(split|set|subset|fold|usage|partition|age.*|sex|gender|date.*|year|site|.*path|.*file.*|width|height|view|device|camera|.*type)$`)
 )
 
-// plain is a column's name in small letters and without signs.
+// plain returns a column's name in lower case and without punctuation.
 func plain(name string) string { return table.Fold(name) }
 
-// propose finds the column of the classes or, where each class has one, these. It is nil
-// where there is none.
+// propose finds the column of the classes, or a one-hot column for each class. It returns nil if there is neither.
 func (f *tableFacts) propose(given layout.Table) *Proposal {
 	p := &Proposal{Layout: layout.Layout{Table: f.spec}}
 	p.Layout.Table.Label = given.Label
@@ -162,7 +164,7 @@ func (f *tableFacts) propose(given layout.Table) *Proposal {
 	if len(columns) == 0 {
 		return nil
 	}
-	// Of several columns the one with words is taken, and asked about.
+	// Of several candidates, prefer a column of words to one of numbers, and ask about the choice.
 	slices.SortStableFunc(columns, func(a, b int) int {
 		return cmp.Or(f.columns[a].numbers()-f.columns[b].numbers(), len(f.columns[a].values)-len(f.columns[b].values))
 	})
@@ -178,7 +180,7 @@ func (f *tableFacts) propose(given layout.Table) *Proposal {
 	return p
 }
 
-// oneEach says whether each row holds 1 in one of some columns.
+// oneEach reports whether each row holds 1 in exactly one of the columns.
 func (f *tableFacts) oneEach(columns []int) bool {
 	for row, err := range f.source.Rows {
 		n := 0
@@ -194,7 +196,7 @@ func (f *tableFacts) oneEach(columns []int) bool {
 	return true
 }
 
-// same says whether two columns tell the same classes apart, as a number and a name do.
+// same reports whether two columns divide the rows into the same classes, as a class's number and its name do.
 func (f *tableFacts) same(a, b int) bool {
 	forth, back := map[string]string{}, map[string]string{}
 	for row, err := range f.source.Rows {
@@ -226,7 +228,7 @@ func (c columnFacts) isOnes() bool {
 	})
 }
 
-// numbers is 1 for a column of numbers, 0 for one with words.
+// numbers returns 1 for a column of numbers and 0 for one with words, for sorting.
 func (c columnFacts) numbers() int {
 	for value := range c.values {
 		if value != "" && strings.Trim(value, "0123456789.-+") != "" {

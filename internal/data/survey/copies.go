@@ -14,7 +14,8 @@ import (
 	"github.com/dploda/dploda/internal/format/terminal"
 )
 
-// Copies counts the files whose names show them to be versions of a photograph in another unit, and names one pair.
+// Copies counts the files whose names mark them as copies of an image in another unit, such as a_flip.png of a.png. It
+// names one such pair.
 func Copies(images []string, units []int) (n int, example string) {
 	const mostVersions = 100 // more are unrelated files with a common name, as img_UUID.png
 	versions := map[string][]int{}
@@ -31,7 +32,8 @@ func Copies(images []string, units []int) (n int, example string) {
 		if units[i] == units[first] || len(all) > mostVersions || !marked(i) && !marked(first) {
 			continue
 		}
-		// No file is called black, and no number tells which black it would be: black_rot_3 is the third of its class.
+		// black_rot_3 is the third image of the class black, not a copy: no file is named black, and the name has no
+		// number of an original.
 		isWord := !strings.ContainsFunc(path.Base(name), unicode.IsDigit) && !hashMark.MatchString(stem(i))
 		if isWord && !slices.ContainsFunc(all, func(version int) bool { return !marked(version) }) {
 			continue
@@ -55,6 +57,6 @@ func AugmentedCopies(n int, example string) problem.Problem {
 var (
 	// hashMark is what Roboflow and Augmentor add to a name.
 	hashMark = regexp.MustCompile(`(?i)\.rf\.[0-9a-f]{32}$|_[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
-	// copyMark is that, or what file managers and people's scripts add.
+	// copyMark matches hashMark, and what file managers and augmentation scripts add to a name.
 	copyMark = regexp.MustCompile(hashMark.String() + `|^(aug|augmented|copy of)[-_ ](\d+_)?|([-_ .]+(aug|augmented|copy|kopie|[hv]?flip(ped)?(_?(lr|ud|[hv]))?|mirror(ed)?|rot|rotated?|blur(red)?|noisy?|zoom(ed)?|bright(ness)?)[-_ (]*\d*\)?)+$`)
 )

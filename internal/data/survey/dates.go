@@ -9,8 +9,8 @@ import (
 	"github.com/dploda/dploda/internal/data/datadir"
 )
 
-// Many images share a year or a month, which makes neither a person. A patient may have the number 2007 too, so only
-// a whole collection's names can tell.
+// Many images share a year or a month, and that does not make them one person's. But a patient may have the number 2007
+// too, so only the names of a whole collection can tell dates from ids.
 
 const (
 	year      = `(?:19[5-9]|20[0-3])\d`
@@ -30,7 +30,7 @@ func nearlyAll(names []string, has func(string) bool) bool {
 	return 10*len(slices.DeleteFunc(slices.Clone(names), has)) <= len(names)
 }
 
-// areDates reports whether folders are called after dates, which may begin in the folders above, as 2019/03 does.
+// areDates reports whether folders are named after dates. A date may begin in the folders above, as in 2019/03.
 func areDates(folders []string) bool {
 	return nearlyAll(folders, func(folder string) bool {
 		all := date.FindAllStringSubmatchIndex(folder, -1)
@@ -42,7 +42,7 @@ func areDates(folders []string) bool {
 	})
 }
 
-// withoutDates returns the files with letters in the place of the date in each name, if nearly all have one.
+// withoutDates replaces the date in each file's name by letters, if nine in ten names have a date.
 func withoutDates(files []datadir.File) []datadir.File {
 	masked, dated := slices.Clone(files), 0
 	for i, f := range files {
@@ -60,7 +60,7 @@ func withoutDates(files []datadir.File) []datadir.File {
 	return masked
 }
 
-// namesPerson reports whether the number at a place in a name is called a person's, as in patient2007.
+// namesPerson reports whether the number at the index place in a name is marked as a person's, as in patient2007.
 func namesPerson(name string, place int) bool {
 	at := personInName.FindStringIndex(name)
 	return at != nil && at[0] <= place && place < at[1]

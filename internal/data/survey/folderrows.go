@@ -8,8 +8,8 @@ import (
 	"github.com/dploda/dploda/internal/data/layout"
 )
 
-// findFolderRows makes a column of folders that of the images, if it labels most of them, and the
-// rows name no images.
+// findFolderRows handles a table whose rows name folders instead of images. If one column names folders that hold most
+// of the images, it becomes the table's image column.
 func (s tableSurvey) findFolderRows(f *tableFacts, m *layout.Matcher) {
 	if f.image >= 0 {
 		named := 0
@@ -33,7 +33,7 @@ func (s tableSurvey) findFolderRows(f *tableFacts, m *layout.Matcher) {
 				continue
 			}
 			names, within := namedFolders(folders, cellsOf(f.source, column))
-			// A table of class folders only gives them other names.
+			// A table that lists class folders only renames the classes.
 			if 2*within <= len(images) || s.known.Table.File == "" && !isUnitColumn(c.name) && !ArePeople(names, within) {
 				continue
 			}
@@ -46,7 +46,7 @@ func (s tableSurvey) findFolderRows(f *tableFacts, m *layout.Matcher) {
 	}
 }
 
-// namedFolders are the names of the folders that some cells name, and the number of images within them.
+// namedFolders returns the names of the folders that the cells name, and the number of images in them.
 func namedFolders(folders layout.Folders, cells []string) (names []string, images int) {
 	seen, distinct := map[string]bool{}, map[string]string{}
 	for _, cell := range cells {

@@ -5,11 +5,12 @@ import (
 	"slices"
 )
 
-// Grounds are the images without which a guess would be another. A guess is published without noise, so
-// the owner must declare it if they belong to a few units. Units are known only once the layout is.
+// Grounds are the images on which a guess rests: without them the guess would differ. A guess is published without
+// noise, so if they belong to only a few units, the owner must declare it instead. That can be checked only later, once
+// the layout gives the units.
 type Grounds struct {
 	Images   []string
-	Question error // what they decide, with the flags that declare it
+	Question error // says what the images decide, and which flags declare it
 }
 
 // groupImages sorts images by a key; those of the key "" are left out.
@@ -23,8 +24,8 @@ func groupImages(images []string, key func(image string) string) (keys []string,
 	return slices.Sorted(maps.Keys(groups)), groups
 }
 
-// anyAnnotated reports whether one of a folder's images has an annotation. Where others have none, those
-// that have one are the grounds of the answer.
+// anyAnnotated reports whether any of a folder's images has an annotation. If only some have one, it records those as
+// the Grounds of the answer.
 func (p *Proposal) anyAnnotated(images []string, question error) bool {
 	annotated := slices.DeleteFunc(slices.Clone(images), func(image string) bool { return p.annotated.covered[image] == nil })
 	if len(annotated) > 0 && len(annotated) < len(images) {

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// A label's values are published. Where many images share each, as with a physician's name, counting finds nothing wrong.
+// A label's values are published. Counting units does not catch a value that identifies somebody but is shared by many
+// images, such as a physician's name, so this file looks at the words.
 
 var (
 	wordStart = regexp.MustCompile(`(\p{Ll})(\p{Lu})`)
@@ -23,7 +24,7 @@ var (
 		`(nach|vor|familien)name|\pL*(arzt|ärztin)|befunder|prüfer|plz|postleitzahl|wohnort|stra(ß|ss)e|geburtsdatum|` +
 		`pr[ée]nom|nom de famille|m[ée]decin|code postal|apellidos?|m[ée]dico|c[óo]digo postal|cognome|achternaam` +
 		`)s?( (on|in|of|at)( \pL+)+| first| last| full)?( (name|id|no|nr|number|code))?$`)
-	// mayIdentify matches names that also other things have.
+	// mayIdentify matches column names such as "name" or "date", which may or may not be about people.
 	mayIdentify = regexp.MustCompile(`^(name|nom|nombre|naam|cap|cp)$|(^| )(date|datum|time(stamp)?)( |$)`)
 
 	identifyingValue = regexp.MustCompile(`^((Dr|Prof|Mr|Mrs|Ms|Herr|Frau|Mme)(\. ?| )\p{Lu}.*|.*\pL,? (MD|M\.D\.|PhD)|\pL+\^[\pL^ ]*|` + // people
@@ -46,8 +47,8 @@ func wordsOf(text string) []string {
 	return strings.Fields(nonWord.ReplaceAllString(strings.ToLower(wordStart.ReplaceAllString(text, "$1 $2")), " "))
 }
 
-// identifies reports whether a column's name or values point to people, or to where they live. Of a column that
-// the owner has not named, a doubt is enough.
+// identifies reports whether a column's name or values point to people, or to where they live. named says that the
+// owner named the column; if not, weaker signs are enough.
 func identifies(name string, values []string, named bool) bool {
 	words := strings.Join(wordsOf(name), " ")
 	if identifyingName.MatchString(words) || !named && mayIdentify.MatchString(words) {

@@ -17,16 +17,17 @@ import (
 // givenTable is one of several tables that the owner has named.
 type givenTable struct {
 	spec layout.Table
-	// named is how many images its rows name. For rows of folders it is minus their level, and it is noImages for other rows.
+	// named is the number of images that the table's rows name. If the rows name folders it is minus their level, and
+	// if they name neither it is noImages.
 	named   int
-	image   int  // the column that does so
+	image   int  // the column that names the images
 	counted bool // that column numbers the rows
 }
 
 const noImages = -1 << 30
 
-// arrangeTables makes the table that names most images that of the labels, in whatever order they were given, and
-// finds the keys by which the others join it.
+// arrangeTables takes the owner's tables in any order. The one that names the most images becomes the table of labels,
+// and the others are joined to it by keys that it finds.
 func (s *tableSurvey) arrangeTables(p *Proposal) error {
 	files := []string{s.known.Table.File}
 	for _, j := range s.known.Join {
@@ -49,7 +50,8 @@ func (s *tableSurvey) arrangeTables(p *Proposal) error {
 		given = append(given, g)
 	}
 	for i, g := range given {
-		// pandas numbers the rows of any table, and these numbers only look like the names of images.
+		// pandas numbers the rows of any table, and such numbers only happen to match images named 0.png, 1.png and so
+		// on.
 		if g.counted && slices.ContainsFunc(given, func(other givenTable) bool { return other.named != noImages && !other.counted }) {
 			g.named, given[i].named = noImages, noImages
 		}
@@ -67,7 +69,7 @@ func (s *tableSurvey) arrangeTables(p *Proposal) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", base.spec.File, err)
 		}
-		i := slices.IndexFunc(waiting, func(g givenTable) bool { // one may have the key of another
+		i := slices.IndexFunc(waiting, func(g givenTable) bool { // a table may only join through another one
 			j, unmatched, ok := s.joinOf(left, base, g)
 			if ok {
 				y.Join = append(y.Join, j)
@@ -90,7 +92,7 @@ func (s *tableSurvey) arrangeTables(p *Proposal) error {
 	return nil
 }
 
-// readGiven applies the owner's sheet and column of images to a table if it has them.
+// readGiven reads one of the owner's tables. It uses the owner's sheet and image column only if the table has them.
 func (s tableSurvey) readGiven(file string, m *layout.Matcher) (givenTable, error) {
 	g := givenTable{spec: layout.Table{File: file, Sheet: s.known.Table.Sheet, Version: table.Version}, named: noImages}
 	rows, err := layout.OpenTable(s.Dir, g.spec.Format(file))
@@ -126,12 +128,12 @@ func (s tableSurvey) readGiven(file string, m *layout.Matcher) (givenTable, erro
 
 var keyName = regexp.MustCompile(`(id|key|no|nr|number|code)$`)
 
-// joinOf finds how a table joins those before it, and how many of their rows it has nothing for.
+// joinOf finds how the table g joins left, the tables before it, and how many of left's rows it has no match for.
 func (s tableSurvey) joinOf(left *table.Table, base, g givenTable) (best layout.Join, unmatched int, ok bool) {
 	best = layout.Join{File: g.spec.File, Sheet: g.spec.Sheet, NoHeader: g.spec.NoHeader, Separator: g.spec.Separator}
 	right, err := best.Open(s.Dir, table.Version)
 	if err != nil {
-		return best, 0, false // it was read before
+		return best, 0, false // readGiven has opened it before
 	}
 	if !best.NoHeader && len(left.Columns) == len(right.Columns) && left.Places(right.Columns) != nil {
 		return best, 0, true
@@ -178,8 +180,8 @@ func (s tableSurvey) joinOf(left *table.Table, base, g givenTable) (best layout.
 
 // overlap is how two tables fit by some keys.
 type overlap struct {
-	keys      int  // that both have
-	unmatched int  // rows of the left table
+	keys      int  // the keys that both tables have
+	unmatched int  // the left table's rows without a match
 	unique    bool // no key has two rows in the right one
 }
 
@@ -188,7 +190,7 @@ func overlapOf(left, right *table.Table, k table.Keys) overlap {
 	from, to := left.Places(k.Left), right.Places(k.Right)
 	for row, err := range right.Rows {
 		if err != nil {
-			break // who joins the tables reports it
+			break // the real join reports the error
 		}
 		if key, _ := k.Of(row, to); key != "" {
 			_, twice := used[key]

@@ -16,21 +16,21 @@ import (
 	"github.com/dploda/dploda/internal/format/terminal"
 )
 
-// labelColumn completes what the owner has declared of a column from its cells.
+// A labelColumn is one column of labels. Its methods guess, from its cells, what the owner has not declared.
 type labelColumn struct {
 	attributes.Column
 	declared  bool
-	named     bool             // by the owner, and not by a pattern or a guess
-	starred   bool             // by a pattern
+	named     bool             // the owner named it in full
+	starred   bool             // it was matched by a pattern with *
 	grouped   bool             // the owner has declared units
 	single    bool             // its cells are declared to be no lists
-	images    map[string][]int // by their clean cells
+	images    map[string][]int // the images, by the cleaned text of their cell
 	differing []int            // the images whose rows have different values
 	yes       string           // the only word in a column whose empty cells mean no
 	guesses   []Guess
 }
 
-// with are the images whose cells pass a test.
+// with returns the images whose cells pass a test.
 func (c *labelColumn) with(test func(cell string) bool) (images []int) {
 	for cell, some := range c.images {
 		if test(cell) {
@@ -44,12 +44,12 @@ func (c *labelColumn) unknown(cell string) bool {
 	return cells.Empty(cell) || cells.Missing(cell, c.Column) || cells.Uncertain(cell, c.Kind) && !(cell == "-1" && c.signed())
 }
 
-// signed reports that -1 means no.
+// signed reports whether -1 means no, as it does in a column without a 0.
 func (c *labelColumn) signed() bool {
 	return c.hasMinusOne() && c.with(isNo) == nil
 }
 
-// hasMinusOne reports a -1 of which the owner has said nothing.
+// hasMinusOne reports whether the column has a -1 whose meaning the owner has not declared.
 func (c *labelColumn) hasMinusOne() bool {
 	return c.Uncertain == "" && c.images["-1"] != nil && !cells.Missing("-1", c.Column)
 }
@@ -68,7 +68,8 @@ func (c *labelColumn) flag(name, value string) string {
 	return flag
 }
 
-// about names the column in a kind only if the owner has named it: a table's own names are private.
+// about adds the column's name to a problem.Kind, but only if the owner has named the column: the names in a table are
+// private.
 func (c *labelColumn) about(kind problem.Kind) problem.Kind {
 	if c.named {
 		kind.Label = c.Name
@@ -76,7 +77,7 @@ func (c *labelColumn) about(kind problem.Kind) problem.Kind {
 	return kind
 }
 
-// leaveOut is that remedy.
+// leaveOut returns the advice on leaving the column out.
 func (c *labelColumn) leaveOut() string {
 	if c.starred {
 		return "leave it out with --skip-label " + terminal.Quote(c.Name)
@@ -84,7 +85,7 @@ func (c *labelColumn) leaveOut() string {
 	return "leave it out"
 }
 
-// orList is the further remedy for values that may be lists; nil if they are none.
+// orList returns the advice to declare a separator, if the values look like lists, and else nil.
 func (c *labelColumn) orList(values []string) error {
 	for _, separator := range []string{"|", ";", ",", "/"} {
 		if c.Kind == attributes.Category && !c.single && 4*len(slices.DeleteFunc(slices.Clone(values), func(value string) bool { return !strings.Contains(value, separator) })) > len(values) {
@@ -102,19 +103,20 @@ func orElse(err, more error) error {
 	return fmt.Errorf("%w; %w", err, more)
 }
 
-// publish notes that some images put something into the config.
+// publish records a Guess: what goes into the config because these images have it. more is a further remedy, or nil.
 func (c *labelColumn) publish(what string, images []int, more error) {
 	remedy := orElse(c.about(problem.RareValue).New("name the values that anybody may know with "+c.flag("values", "A,B")+", which leaves the others out"), more)
 	c.guesses = append(c.guesses, Guess{Column: c.Name, What: what, Remedy: remedy, Images: images})
 }
 
-// truth is 0 for no, 1 for yes, and negative for other words.
+// truth returns 0 for a word that means no, 1 for yes, and a negative number for other words.
 func truth(word string) int16 { return attributes.Column{Kind: attributes.Binary}.Level(word) }
 
 // mark is what people put into a column for yes, leaving the other cells empty.
 var mark = regexp.MustCompile(`(?i)^[x×✓✔✗☑☒*•]$`)
 
-// guessKind also applies what the owner has declared of all columns. Yes and no hold for the columns that have these.
+// guessKind guesses whether the column is a category, binary, a list or binned. every is what the owner has declared
+// for all columns; its values for yes and no apply only to the columns that have them.
 func (c *labelColumn) guessKind(every attributes.Column) error {
 	if c.Missing == nil {
 		c.Missing = every.Missing
@@ -159,7 +161,8 @@ func (c *labelColumn) guessKind(every attributes.Column) error {
 	return c.applyUncertain(named)
 }
 
-// applyUncertain gives the declaration its effect beyond labels of yes and no, in which alone a run takes -1 for uncertain.
+// applyUncertain applies --uncertain to a column that is not binary. A run reads -1 as uncertain only in binary
+// columns, so here -1 is declared missing instead, or the flag is refused as having no effect.
 func (c *labelColumn) applyUncertain(named bool) error {
 	switch minusOne := c.images["-1"] != nil && !slices.Contains(c.Values, "-1"); {
 	case c.Uncertain == "" || c.Kind == attributes.Binary:
@@ -183,7 +186,8 @@ func (c *labelColumn) flatten() {
 	}
 }
 
-// isClass decides that of the first label, which the owner may have named, and which may be the only one.
+// isClass decides whether the first label is the class, and not an attribute. named says that the owner chose this
+// label, and only that there is no other.
 func (c *labelColumn) isClass(named, only bool) bool {
 	if c.declared || c.Kind == attributes.Items || c.Kind == attributes.Binary && c.Empty+c.Uncertain != "" {
 		return false
@@ -196,7 +200,7 @@ func (c *labelColumn) isClass(named, only bool) bool {
 		}
 		g.Ignored, g.Images = strayCells, c.with(func(cell string) bool { return cells.Empty(cell) && !strings.EqualFold(cell, attributes.UnknownWord) })
 	}
-	if c.Empty != "" && len(g.Images) > 0 { // the owner has said what they mean, but not that this label has some
+	if c.Empty != "" && len(g.Images) > 0 { // the owner has said what empty cells mean, but not that this label has any
 		g.Remedy = c.about(problem.RareUnknown).New("name the column, as in " + c.flag("empty", c.Empty))
 	}
 	c.guesses = append(c.guesses, g)
@@ -211,7 +215,7 @@ var noItem = regexp.MustCompile(`(?i)^(none|no[-_ ]?findings?)$`)
 // longName is the length in bytes above which a name is likely free text.
 const longName = 40
 
-// byValue are the images with each value, or with each item of a list.
+// byValue returns the images of each value, or of each item in a column of lists.
 func (c *labelColumn) byValue() map[string][]int {
 	images := map[string][]int{}
 	for _, cell := range c.known() {
@@ -226,7 +230,7 @@ func (c *labelColumn) byValue() map[string][]int {
 	return images
 }
 
-// checkPublic refuses a column whose values, which are not declared, seem to name people or places.
+// checkPublic refuses a column without declared values if its values seem to name people or places.
 func (c *labelColumn) checkPublic() error {
 	if c.Values != nil || c.Kind != attributes.Category && c.Kind != attributes.Items {
 		return nil
@@ -247,7 +251,8 @@ func (c *labelColumn) checkPublic() error {
 	return nil
 }
 
-// guessValues refuses those that look like measurements, identifiers or free text. separator is that between the table's columns.
+// guessValues takes the column's values from its cells. It refuses values that look like measurements, identifiers or
+// free text. separator is the table's column separator.
 func (c *labelColumn) guessValues(separator string) error {
 	images := c.byValue()
 	declared, values := c.Values != nil, slices.Clone(c.Values)
@@ -259,7 +264,7 @@ func (c *labelColumn) guessValues(separator string) error {
 	}
 	switch numbers := countNumbers(values); {
 	case declared:
-		c.Other = cmp.Or(c.Other, attributes.UnknownWord) // whether or not there are others
+		c.Other = cmp.Or(c.Other, attributes.UnknownWord) // set even if there are no others, so that the config does not reveal that
 	case c.Kind == attributes.Binned:
 		return c.guessNotation(separator)
 	case c.Kind == attributes.Binary:
@@ -304,8 +309,9 @@ func (c *labelColumn) guessValues(separator string) error {
 	return nil
 }
 
-// guessSpelling declares both no and yes, so that the config does not tell whether a rare finding occurs.
-// Of several spellings it takes the first in a fixed order, so that one cell can only raise a question.
+// guessSpelling finds how a binary column spells no and yes. It declares both, so that the config does not reveal
+// whether a rare finding occurs. Of several spellings it takes the first in a fixed order, so that a single cell can
+// only raise a question.
 func (c *labelColumn) guessSpelling() error {
 	if c.yes != "" {
 		c.Values = []string{"no", c.yes}

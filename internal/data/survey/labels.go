@@ -16,17 +16,17 @@ import (
 	"github.com/dploda/dploda/internal/format/terminal"
 )
 
-// Labels are what the owner says of a table's labels before it is surveyed.
+// Labels holds what the owner has said about a table's labels, by init's flags.
 type Labels struct {
-	// Columns are their names, with * for anything. The first is the class, if it gives every image one value.
+	// Columns are the labels' names, with * as a wildcard. The first is the class, if it gives every image one value.
 	Columns []string
-	// Declared is what need not be guessed of some. An entry without a name is for all.
+	// Declared holds the owner's declarations of single columns. An entry without a name applies to all.
 	Declared attributes.Columns
-	// Skipped are the columns that a * does not stand for, with * for anything.
+	// Skipped are the columns that a * in Columns must not match. They may have wildcards too.
 	Skipped []string
 }
 
-// of is what the owner has declared of a column, or with "" of all.
+// of returns what the owner has declared of a column. With the name "" it returns what holds for all.
 func (l Labels) of(name string) (c attributes.Column) {
 	if i := slices.IndexFunc(l.Declared, func(d attributes.Column) bool { return strings.EqualFold(d.Name, name) }); i >= 0 {
 		c = l.Declared[i]
@@ -46,12 +46,12 @@ func (l Labels) newColumn(name string) *labelColumn {
 	return c
 }
 
-// A Guess is something that a config will publish of a label, because some images have it.
+// A Guess is a fact about a label that the config will publish, and that was found in the cells of some images.
 type Guess struct {
 	Column, What string
 	Remedy       error
-	Images       []int // within Evidence.Files
-	Ignored      int   // so many would not have led to it
+	Images       []int // indices into Evidence.Files
+	Ignored      int   // with this many images or fewer, the guess would not have been made
 }
 
 // Evidence is what the guesses about labels rest on.
@@ -60,7 +60,7 @@ type Evidence struct {
 	Guesses []Guess
 }
 
-// strayCells is how many empty cells leave a single label the class, and their images unusable.
+// strayCells is the most empty cells that a single label may have and still be the class. Their images are unusable.
 const strayCells = 4
 
 // proposeLabels decides which label is the class, and declares the others as attributes.
@@ -80,7 +80,7 @@ func (s tableSurvey) proposeLabels(p *Proposal) error {
 	if i := slices.IndexFunc(names, func(name string) bool { return rows.Column(name) < 0 }); i >= 0 && given.Columns != nil && len(s.tables) > 1+len(p.Layout.Join) {
 		return problem.NoSuchColumn.Errorf("%s has no column %q, or two; its columns are %s. Where the labels lie in several tables, name each with a --table of its own", spec.File, names[i], strings.Join(rows.Columns, ", "))
 	} else if i >= 0 && len(names) == 1 {
-		return nil // the listing reports that
+		return nil // listing the images reports the missing column
 	}
 	columns, files, err := s.readColumns(p.Layout, given, rows, names)
 	if err != nil {
@@ -104,7 +104,7 @@ func (s tableSurvey) proposeLabels(p *Proposal) error {
 	return p.Layout.Attributes.Check(spec.Label)
 }
 
-// takeLabel makes a column that of the classes, or completes its declaration.
+// takeLabel makes a column the class, or declares it as an attribute.
 func (p *Proposal) takeLabel(c *labelColumn, rows *table.Table, first, only bool) error {
 	if first && p.given.Classes {
 		if p.Layout.Table.Label = c.Name; c.declared {
@@ -130,7 +130,7 @@ func (p *Proposal) takeLabel(c *labelColumn, rows *table.Table, first, only bool
 	return c.guessValues(rows.Separator)
 }
 
-// checkDeclaredOfAll speaks of what the owner has declared of all labels, and none has taken.
+// checkDeclaredOfAll tells the owner of each declaration for all labels that has affected none of them.
 func (p *Proposal) checkDeclaredOfAll() {
 	every := p.given.Labels.of("")
 	for _, key := range []struct {
@@ -150,7 +150,7 @@ func (p *Proposal) checkDeclaredOfAll() {
 	}
 }
 
-// notALabel reports the columns that no pattern stands for: those of images, splits, people, keys and boxes.
+// notALabel reports whether a wildcard must skip a column, because it holds images, splits, people, join keys or boxes.
 func (p *Proposal) notALabel(rows *table.Table, name string) bool {
 	y := p.Layout
 	others := []string{y.Table.Image, y.Split.TestColumn, p.given.UnitColumn}
@@ -228,7 +228,7 @@ func matchesColumn(pattern, name string) bool {
 // ErrManyLabels refuses more columns than a run can carry.
 var ErrManyLabels = problem.ManyLabels.Errorf("at most %d columns can be labels: name fewer with --label", attributes.MaxLabels)
 
-// readColumns gathers the cells of the training images, and returns these too.
+// readColumns gathers the cells of the training images. It also returns those images' paths.
 func (s tableSurvey) readColumns(y layout.Layout, given Labels, rows *table.Table, names []string) (columns []*labelColumn, files []string, _ error) {
 	var places []int
 	y.Table.Label = ""
@@ -247,7 +247,7 @@ func (s tableSurvey) readColumns(y layout.Layout, given Labels, rows *table.Tabl
 			counts[image]++
 		}
 	}
-	earlier := map[[2]int]string{} // by column and image, of those with several rows
+	earlier := map[[2]int]string{} // the earlier cell, by column and image, for images with several rows
 	for row, err := range rows.Rows {
 		if err != nil {
 			return nil, nil, err

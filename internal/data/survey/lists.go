@@ -16,8 +16,8 @@ const noSeparator = "none"
 
 func isLiteral(cell string) bool { _, ok := cells.Literal(cell); return ok }
 
-// separatorOf finds cells that list several labels, each of which also stands alone or in other lists. Without any it is "".
-// It is not sure where they may as well be numbers, or names of several words.
+// separatorOf finds the separator of cells that list several labels, each of which also occurs alone or in other lists.
+// It returns "" if there are no such cells. sure is false if they could also be numbers, or names of several words.
 func separatorOf(values []string) (separator string, sure bool) {
 	if slices.ContainsFunc(values, isLiteral) {
 		if slices.ContainsFunc(values, func(cell string) bool { return strings.Contains(strings.Join(cells.Split(cell, ","), ""), ",") }) {
@@ -49,7 +49,7 @@ func separatorOf(values []string) (separator string, sure bool) {
 			continue
 		}
 		switch separator {
-		case "\n": // which Split takes beside any separator
+		case "\n": // cells.Split always splits at line breaks too
 			return "|", true
 		case ",":
 			return separator, !all(values, isNumber)
@@ -65,7 +65,8 @@ func all(values []string, test func(string) bool) bool {
 	return !slices.ContainsFunc(values, func(value string) bool { return !test(value) })
 }
 
-// separatorOf also knows the declared values, in any capitals, as ones that stand alone.
+// separatorOf is like the function separatorOf, but also counts the declared values, in upper or lower case, as labels
+// that occur alone.
 func (c *labelColumn) separatorOf(known []string) (separator string, sure bool) {
 	if c.Values == nil {
 		return separatorOf(known)
@@ -111,12 +112,13 @@ func (c *labelColumn) guessSeparator(known []string) error {
 	return nil
 }
 
-// publishSeparator notes the cells that make the column a list: those with several items, and any that it cannot do without.
+// publishSeparator records, as Guesses, the cells that make the column a list: all with several items, and each without
+// which separatorOf would decide otherwise.
 func (c *labelColumn) publishSeparator(known []string) {
 	g := Guess{Column: c.Name, What: "cells that make it a list", Remedy: c.about(problem.RareList).New("correct these cells, or say " + c.flag("separator", c.Separator) + " or " + c.flag("separator", noSeparator)),
 		Images: c.with(func(cell string) bool { return isLiteral(cell) || len(cells.Split(cell, c.Separator)) > 1 })}
 	c.guesses = append(c.guesses, g)
-	if len(known) > attributes.MaxIndicators { // it is no category either way
+	if len(known) > attributes.MaxIndicators { // too many values for a category, whichever cell is left out
 		return
 	}
 	for i, cell := range known {
@@ -132,7 +134,8 @@ var (
 	hotItem        = regexp.MustCompile(`(?i)^(-?[01]\.?0*|true|false|nan|none|null)$`)
 )
 
-// refuseVectors stops at cells of several numbers whose places matter. As the items of a list, they would mean nothing.
+// refuseVectors refuses cells of several numbers whose order matters, such as boxes or one-hot vectors. As the items of
+// a list they would mean nothing.
 func (c *labelColumn) refuseVectors(known []string, list bool) error {
 	const notRead = "Masks and boxes are not read as labels (docs/labels.md#masks-and-boxes)"
 	if slices.ContainsFunc(known, cells.Nested) {
@@ -169,7 +172,8 @@ func (c *labelColumn) refuseVectors(known []string, list bool) error {
 	return nil
 }
 
-// guessRows deals with images whose rows differ. In a table of boxes, these are the items of a list.
+// guessRows deals with images that have several rows with different values. In a table of boxes, the values become the
+// items of a list.
 func (c *labelColumn) guessRows(boxes bool) error {
 	remedy := c.flag("separator", "|")
 	switch {
@@ -177,7 +181,7 @@ func (c *labelColumn) guessRows(boxes bool) error {
 	case c.Kind == attributes.Category && boxes && !c.single:
 		c.Kind, c.Separator = attributes.Items, "|"
 		c.guesses = append(c.guesses, Guess{Column: c.Name, What: "several rows of an image that make it a list", Remedy: c.about(problem.RareList).New("correct these rows, or say " + remedy), Images: c.differing})
-	case len(c.differing) <= strayCells: // the listing names these
+	case len(c.differing) <= strayCells: // listing the images names these few
 	case c.Kind == attributes.Category && !c.single:
 		return c.about(problem.RowsDiffer).Errorf("many images have several rows, which differ in the column %q: say %s if each row is one finding of its image, or else keep one row for each image", c.Name, remedy)
 	default:

@@ -19,7 +19,8 @@ func isNumber(cell string) bool {
 	return ok
 }
 
-// countNumbers counts the numbers among some values, or those with the commonest symbol.
+// countNumbers counts the numbers among some values. If they have different symbols, such as % and $, it counts those
+// with the commonest.
 func countNumbers(values []string) (most int) {
 	counts := map[string]int{}
 	for _, value := range values {
@@ -31,10 +32,10 @@ func countNumbers(values []string) (most int) {
 	return most
 }
 
-// guessNotation finds how a binned column writes its numbers. separator is that between the table's columns.
+// guessNotation finds how a binned column writes its numbers. separator is the table's column separator.
 func (c *labelColumn) guessNotation(separator string) error {
 	symbols, decimals := map[string][]int{}, map[string][]int{}
-	var commas []int // of the cells that both signs fit
+	var commas []int // the images of cells such as 1,250, where the comma can be read both ways
 	for _, cell := range c.known() {
 		low, high, _ := cells.Ends(cell)
 		number, images := cmp.Or(high, low), c.images[cell]
@@ -88,7 +89,7 @@ func (c *labelColumn) guessDecimal(images map[string][]int, commas []int, separa
 	return nil
 }
 
-// numbers are those in the column's known cells.
+// numbers returns the number in each of the column's known cells that has one.
 func (c *labelColumn) numbers() map[string]float64 {
 	found := map[string]float64{}
 	for _, cell := range c.known() {

@@ -7,9 +7,12 @@ import (
 	"unicode"
 )
 
-// MergedUnit returns a unit that a pattern seems to have made of strangers, given each unit's number of files; "" if
-// there is none. UNIT_* makes one patient of Glaucoma_001, Glaucoma_002 and so on among 1102_left and 1102_right.
-// Such a unit is a bare word among numbered ones with 4 times the median size, or has 10 times that and 5 % of the files.
+// MergedUnit returns a unit that a pattern seems to have made of different people, or "". files has each unit's number
+// of files. For example, among 1102_left and 1102_right, the pattern UNIT_* makes one patient of Glaucoma_001,
+// Glaucoma_002 and so on.
+//
+// A unit is suspect if it is a bare word among numbered units and has 4 times the median size, or if it has 10 times
+// the median size and 5 % of all files.
 func MergedUnit(files map[string]int) string {
 	if len(files) < 3 {
 		return ""

@@ -16,7 +16,8 @@ import (
 // numbered matches a name up to the end of its first number. A minus counts only at the start.
 var numbered = regexp.MustCompile(`^(?:(-)|(\D*?))((?:\d+(?:[.,]\d+)?|^\.\d+)(?:[eE][-+]\d+)?)`)
 
-// numberIn is the first number in a name and the text before it. Without one, that is NaN and the name.
+// numberIn returns the first number in a name, and the text before it. If there is no number, it returns the name and
+// NaN.
 func numberIn(name string) (prefix string, value float64) {
 	m := numbered.FindStringSubmatch(name)
 	if m == nil {

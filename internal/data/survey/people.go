@@ -20,7 +20,7 @@ type Grouping struct {
 	Declared bool
 }
 
-// People finds tables and folders that seem to name people whose images lie in several units.
+// People finds tables and folders that seem to name people, where one person's images lie in several units.
 func People(y layout.Layout, dir string, l *layout.Listing, g Grouping) problem.List {
 	if found := g.peopleInTables(y, dir, l); found != nil {
 		return found
@@ -28,14 +28,15 @@ func People(y layout.Layout, dir string, l *layout.Listing, g Grouping) problem.
 	return g.peopleInFolders(l, y.Table.Folder)
 }
 
-// Phrases that all signs of people share.
+// Phrases that the messages about people share.
 const (
 	LessThanEpsilon = "and a person in several units is protected less than ε says"
 	CountUnits      = "; data.nominal_size then counts units"
 	ListUnits       = "list each file's person in a table, and name it in data.units" + CountUnits
 )
 
-// divided names two files of one person and two units, given each file's person or "". It is "" if there are none.
+// divided names two files that belong to one person but to different units, or returns "". people has each file's
+// person, or "".
 func (g Grouping) divided(l *layout.Listing, people []string) string {
 	first := map[string]int{}
 	for i, person := range people {
@@ -52,14 +53,14 @@ func (g Grouping) divided(l *layout.Listing, people []string) string {
 	return ""
 }
 
-// partOfAPerson needs its ending: a column "lesion" may hold classes.
+// partOfAPerson matches columns such as lesion_id. The ending is required, since a column "lesion" may hold classes.
 var partOfAPerson = regexp.MustCompile(`^(lesion|study|series|slide|exam|visit|specimen|accession|user|writer)(instance)?(u?id|no|nr|number)$`)
 
 func isUnitColumn(name string) bool {
 	return personCell.MatchString(plain(name)) || partOfAPerson.MatchString(plain(name))
 }
 
-// cellsOf are those of a column, up to the first malformed row.
+// cellsOf returns the cells of a column, up to the first malformed row.
 func cellsOf(t *table.Table, column int) (cells []string) {
 	for row, err := range t.Rows {
 		if err != nil {
@@ -91,7 +92,7 @@ func (g Grouping) peopleInTables(y layout.Layout, dir string, l *layout.Listing)
 	for _, spec := range specs {
 		y.Table = spec
 		rows, err := y.OpenLabels(t)
-		y.Join = nil // they belong to the first
+		y.Join = nil // the joins belong to the layout's own table
 		if p := g.unreadPeople(t, spec.File, rows, err); p != nil {
 			found = append(found, *p)
 		}
@@ -117,7 +118,7 @@ func (g Grouping) peopleInTables(y layout.Layout, dir string, l *layout.Listing)
 	return found
 }
 
-// rankAsTable puts text and JSON files last, so that many of these hide no table.
+// rankAsTable sorts text and JSON files last, so that many of them cannot push a real table past maxTables.
 func rankAsTable(file string) int {
 	if datadir.IsTable(file) || isSpreadsheet(file) {
 		return 0
@@ -129,8 +130,9 @@ func isSpreadsheet(file string) bool {
 	return slices.Contains([]string{".xls", ".xlsx", ".ods", ".parquet"}, strings.ToLower(path.Ext(file)))
 }
 
-// unreadPeople finds a table that may name people and cannot be read to its end, given the result of opening it.
-// Its first line shows that in any encoding. Nothing shows what a spreadsheet holds that cannot be opened.
+// unreadPeople returns a problem for a table that may name people but cannot be read to its end. rows and err are the
+// result of opening it. The first line shows the columns in any encoding. A spreadsheet that cannot be opened always
+// counts, since nothing shows what it holds.
 func (g Grouping) unreadPeople(t datadir.Dir, file string, rows *table.Table, err error) *problem.Problem {
 	var columns []string
 	if err == nil {
@@ -177,7 +179,8 @@ func valuesOfImages(rows *table.Table, spec layout.Table, column int, paths []st
 	return values
 }
 
-// peopleInFolders speaks of the highest level whose folders are called like people, or have a row each.
+// peopleInFolders reports the highest level of folders that are named like people, or that have a row each in the
+// table. withRows is the level that the table's rows name.
 func (g Grouping) peopleInFolders(l *layout.Listing, withRows int) (found problem.List) {
 	classes := map[string]bool{}
 	for _, name := range l.Classes {

@@ -17,13 +17,14 @@ import (
 	"github.com/dploda/dploda/internal/data/layout"
 )
 
-// A pairing finds the places of one format's annotations.
+// A pairing pairs images with the annotation files of one format, and finds the annotation.Places that describe the
+// pairs.
 type pairing struct {
 	datadir.Dir
 	spec    annotation.Spec
 	images  []string
 	covered map[string]*coverage // the images that have an annotation
-	claimed map[string]bool      // the files that hold these
+	claimed map[string]bool      // the files that hold their annotations
 	damage  string               // why a file that serves many images cannot be read
 	rivals  [2]string            // two such files that mark the same category in one image
 }
@@ -32,7 +33,7 @@ type pairing struct {
 type coverage struct {
 	place      int
 	files      []string
-	categories []string // in files that serve many images
+	categories []string // the image's categories, if its file serves many images
 }
 
 const (
@@ -41,7 +42,8 @@ const (
 	fewPlaced = 4
 )
 
-// located are the images that a place gives an annotation, but for those that an earlier one has given a file of their own.
+// located returns the images for which a place has an annotation. In formats with one file for each image, it skips the
+// images that an earlier place covers.
 func (p *pairing) located(place annotation.Place) map[string]*coverage {
 	spec, found := p.spec, map[string]*coverage{}
 	spec.Places = []annotation.Place{place}
@@ -81,7 +83,8 @@ func (p *pairing) add(place annotation.Place, found map[string]*coverage) {
 	}
 }
 
-// alternative returns a claimed file and a stray one of the same name, in folders side by side that may stand for kinds of region.
+// alternative finds a claimed file and a stray file of the same name in sibling folders, such as liver/1.png and
+// kidney/1.png. The folders may then stand for kinds of region.
 func (p *pairing) alternative(stray []string) (own, other string) {
 	key := func(file string) string { return path.Join(path.Dir(path.Dir(file)), path.Base(file)) }
 	claimed := map[string]string{}
@@ -98,7 +101,8 @@ func (p *pairing) alternative(stray []string) (own, other string) {
 	return "", ""
 }
 
-// A cut is a file's name in three parts, of which an image and its annotation share the middle.
+// A cut splits a file's name into three parts. An image and its annotation share the middle one: for 17_mask.png that
+// is 17.
 type cut struct{ file, before, name, after string }
 
 var (
@@ -106,7 +110,7 @@ var (
 	imagePrefix = regexp.MustCompile(`(?i)^(images?|img|volume|frame|scan)[-_ ]?`)
 )
 
-// cutsOf are the likeliest first.
+// cutsOf returns the ways to cut a file's name, the likeliest first.
 func cutsOf(file string, isImage bool) []cut {
 	stem, prefix := annotation.StemOf(path.Base(file)), maskPrefix
 	cuts := []cut{{file, "", stem, ""}}
@@ -130,7 +134,8 @@ func cutsOf(file string, isImage bool) []cut {
 	return cuts
 }
 
-// pairFiles derives a place from each file that no earlier place explains, and the image most like it.
+// pairFiles derives a place from each file that no earlier place explains, together with the image whose path is most
+// like the file's.
 func (p *pairing) pairFiles(files []string) {
 	if len(files) == 0 {
 		return
@@ -166,8 +171,8 @@ func (p *pairing) pairFiles(files []string) {
 	}
 }
 
-// ofOtherClass reports that an image and an annotation lie deep in folders called after different things,
-// as good/000.png and ground_truth/crack/000_mask.png do.
+// ofOtherClass reports whether an image and an annotation lie in folders of different classes, as good/000.png and
+// ground_truth/crack/000_mask.png do.
 func ofOtherClass(image, note string) bool {
 	own, other := path.Base(path.Dir(image)), path.Base(path.Dir(note))
 	return !isGeneric(own) && !isGeneric(other) && !maskFolder.MatchString(other) && !strings.Contains(other, own) &&
@@ -179,14 +184,15 @@ func foldersOf(file string) []string {
 	return parts[:len(parts)-1]
 }
 
-// partOf is train, test or val if a path is called after one of these, and else "".
+// partOf returns the word for a split, such as train, test or val, that a path contains, or "".
 func partOf(file string) string {
 	return strings.ToLower(partWord.FindString(file))
 }
 
 var partWord = regexp.MustCompile(`(?i)train|test|val`)
 
-// kinship counts the folders that two files have in common by name, and more if they are of one part.
+// kinship scores how alike two paths are: 2 for each folder name that they share, and 1 more if they are of the same
+// split.
 func kinship(a, b string) (n int) {
 	others := foldersOf(b)
 	for _, folder := range foldersOf(a) {
@@ -227,12 +233,13 @@ func placeOf(image, note cut) annotation.Place {
 	return annotation.Place{Images: pattern(from, image), At: pattern(to, note)}
 }
 
-// isGeneric reports whether a folder is called after neither a class nor a person.
+// isGeneric reports whether a folder has a name such as train or images, and not the name of a class or a person.
 func isGeneric(folder string) bool {
 	return layout.IsPart(folder) || collectionName.MatchString(folder) || imagesFolder.MatchString(folder) || slices.Contains([]string{nnUNetTrain, nnUNetTest, "default"}, folder)
 }
 
-// pairCollection gives a file that names images to those that lie nearest to it.
+// pairCollection adds a place for a file with the annotations of many images, such as a COCO file. Of the images that
+// it names, it takes those whose paths are most like its own.
 func (p *pairing) pairCollection(file string) {
 	found := p.located(annotation.Place{Images: "**", At: file})
 	if len(found) == 0 || len(p.spec.Places) == maxPlaces {
@@ -251,7 +258,7 @@ func (p *pairing) pairCollection(file string) {
 	maps.DeleteFunc(found, func(image string, _ *coverage) bool { return nearness(image) < nearest })
 	own, place := foldersOf(file), annotation.Place{Images: path.Join(commonFolder(slices.Collect(maps.Keys(found))), "**"), At: file}
 	if len(own) > 0 && strings.HasPrefix(place.Images, path.Dir(file)+"/") && slices.ContainsFunc(own, func(f string) bool { return !isGeneric(f) }) {
-		above := strings.Repeat("*/", len(own)) // they may be called after people
+		above := strings.Repeat("*/", len(own)) // wildcards, since the folders may be named after people
 		place = annotation.Place{Images: above + "**", At: above + path.Base(file)}
 		p.add(place, p.located(place))
 		return
@@ -273,7 +280,7 @@ func (p *pairing) pairCollection(file string) {
 	p.add(place, found)
 }
 
-// commonFolder is the deepest one that holds all of some files.
+// commonFolder returns the deepest folder that holds all the files.
 func commonFolder(files []string) string {
 	common := path.Dir(files[0])
 	for _, file := range files {
@@ -284,7 +291,8 @@ func commonFolder(files []string) string {
 	return common
 }
 
-// head is the beginning of a text, without the zeros of UTF-16; nil if it cannot be read.
+// head returns the first 64 KiB of a text file, without the zero bytes of UTF-16. It returns nil if the file cannot be
+// opened.
 func head(t datadir.Dir, file string) []byte {
 	f, err := t.Open(file)
 	if err != nil {
@@ -295,7 +303,7 @@ func head(t datadir.Dir, file string) []byte {
 	return bytes.ReplaceAll(content, []byte{0}, nil)
 }
 
-// columnsOf are those of a table, with its first row.
+// columnsOf returns a table's column names and its first row.
 func columnsOf(t datadir.Dir, file string) (names, first []string, _ error) {
 	rows, err := annotation.OpenTable(t, file)
 	if err != nil {

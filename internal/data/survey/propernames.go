@@ -6,17 +6,17 @@ import (
 	"strings"
 )
 
-// No list holds all surnames. So values that are written like names count as such, unless they are ordinary words.
+// No list holds all surnames. So values that are written like names count as names, unless they are ordinary words.
 
 var (
 	// properName matches Okonkwo, OKONKWO, O'Dwyer, van der Meulen and Thiruvengadam, R.; but no abbreviation such as MLO.
 	properName = regexp.MustCompile(`^((van|von|de[nrl]?|d[aiu]|dos|l[ae]|al|el|bin|te[nr]|zu)[ -])*(\p{Lu}['’])?(\p{Lu}\p{Ll}{2}|\p{Lu}{5}|Ma?c\p{Lu})[\pL ,.'’-]*$`)
 
-	// ordinaryEnding is that of many nouns and adjectives, and of few names.
+	// ordinaryEnding matches endings that many nouns and adjectives have, and few surnames.
 	ordinaryEnding = regexp.MustCompile(`..(oma|omata|itis|osis|asis|a?emia|pathy|plasia|trophy|megaly|cyte|phil|blast|thorax|ectomy|scopy|graphy|logy|[st]ion|ment|ness|[ae]nce|ity|ure|ism|` +
 		`ous|ive|ular|[ao]ry|[ai]ble|oid|less|[ae]nt|ior|ical|ial|[nrt]al|[nrt]ic|[^e]ed|ate|ung|heit|keit|lich)s?$`)
 
-	// ordinaryWords are frequent in labels, or in their names.
+	// ordinaryWords are frequent in the values or the names of labels.
 	ordinaryWords = strings.Fields(`yes no not non none other unknown true false good bad poor fair pass fail low medium high mild severe early late small large big
 		short tall thin thick weak strong soft hard wet dry hot cold new old young adult child infant alive dead healthy ill sick normal abnormal benign acute stable
 		male female man men woman women boy girl sex gender race asian african american european caucasian latino smoker former never
@@ -36,7 +36,8 @@ func ordinary(text string) bool {
 	})
 }
 
-// properNames are the values that are written like names, if these are most of a column's and its name does not explain them.
+// properNames returns the values that are written like people's names. It returns nil unless they are most of the
+// column's values, or if the column's own name is an ordinary word that explains them.
 func properNames(column string, values []string) []string {
 	names := slices.DeleteFunc(slices.Clone(values), func(value string) bool { return !properName.MatchString(value) || ordinary(value) })
 	explains := slices.ContainsFunc(wordsOf(column), func(word string) bool { return slices.Contains(ordinaryWords, word) || labelName.MatchString(word) })

@@ -20,23 +20,22 @@ import (
 	"github.com/dploda/dploda/internal/format/terminal"
 )
 
-// Proposal is how an image folder is likely meant, found from names and tables alone.
+// A Proposal is the likeliest reading of an image folder, found from names and tables alone.
 type Proposal struct {
 	Layout  layout.Layout
 	Classes []string // in the order of their labels; nil: as the layout finds them
-	Within  string   // the folder that holds all of it, if one does
-	// remarks are worth reading, and questions are what only the owner can say: which of
-	// several readings is right, or whether names may be published. The layout is the
-	// likeliest.
+	Within  string   // the sub-folder that holds the whole data set, if one does
+	// Remarks are worth the owner's reading. Questions can only be answered by the owner: which of several readings is
+	// right, or whether names may be published. Layout is the likeliest reading even if there are questions.
 	Remarks, Questions problem.Notes
-	OfClasses          error // a question that declared classes answer
+	OfClasses          error // a question that is settled if the owner declares the classes
 
 	Evidence Evidence // for Layout.Attributes
 
 	Annotations *annotation.Spec // without their kinds; nil: none were found
-	NameFiles   []string         // that may name the kinds
+	NameFiles   []string         // files that may name the kinds of region
 	Images      []string         // of all splits
-	Unread      []Unread         // beside those
+	Unread      []Unread         // files that look like annotations, but are not part of Annotations
 	Grounds     []Grounds
 
 	annotated    *pairing
@@ -55,15 +54,15 @@ type Given struct {
 	UnitFile, UnitColumn string
 	Labels               Labels
 	Annotations          Annotations
-	Classes              bool // they are declared
+	Classes              bool // the owner has declared the classes
 }
 
 func (p *Proposal) ask(kind problem.Kind, format string, args ...any) {
 	p.Questions = append(p.Questions, kind.Errorf(format, args...))
 }
 
-// Propose is how a folder is likely meant of which something is known. The layout declares all
-// that a run would otherwise guess.
+// Propose returns the likeliest reading of a folder. known holds the parts of the layout that the owner has given. The
+// resulting layout declares everything that a run would otherwise guess.
 func Propose(dir string, known layout.Layout, given Given) (*Proposal, error) {
 	guessed := known.Archives == ""
 	if guessed {
@@ -82,10 +81,11 @@ func Propose(dir string, known layout.Layout, given Given) (*Proposal, error) {
 	return p, err
 }
 
-// archiveMode is data.archives where the way in which archives are mounted without it does not do.
+// archiveMode returns a value for data.archives if the default way of mounting archives does not suit the folder, and
+// else "".
 func archiveMode(dir string, y layout.Layout) string {
 	names := archive.List(dir, y.Mount())
-	// A table or a pattern that is given is for the paths that they have without a mode.
+	// A given table or pattern refers to the paths that the default mode gives.
 	if len(names) == 0 || y.Paths != "" || y.Table.File != "" && y.Table.File != archive.RecordTable {
 		return ""
 	}
@@ -129,11 +129,11 @@ func archiveMode(dir string, y layout.Layout) string {
 	return ""
 }
 
-// propose finds out how an image folder is meant. What is known is not asked.
+// propose does Propose's work on an open folder. It asks no question that known or given answers.
 func propose(t datadir.Dir, known layout.Layout, given Given) (*Proposal, error) {
 	p := &Proposal{Layout: known, given: given}
 	if mounted, ok := t.FS.(archive.FS); ok && mounted.ShowSidecars(func(file string, head []byte) bool { return beginsLike(file, head, false) != "" }) {
-		p.boxTables = []string{archive.RecordTable} // its labels would be lines of YOLO
+		p.boxTables = []string{archive.RecordTable} // the sidecars are YOLO boxes, and must not be read as labels
 	}
 	all, err := t.Files()
 	if err != nil {
@@ -168,7 +168,7 @@ func propose(t datadir.Dir, known layout.Layout, given Given) (*Proposal, error)
 		p.declare(layout.GuessFolders(t, p.Layout.Paths != ""))
 	}
 	if strings.Contains(p.Layout.Paths, "CLASS") {
-		if l, err := layout.ListDir(p.Layout, borrowed(t), layout.Train, nil); err == nil { // else the survey reports it
+		if l, err := layout.ListDir(p.Layout, borrowed(t), layout.Train, nil); err == nil { // the caller's listing reports an error
 			p.judgeNumbers(l.Classes)
 		}
 	}
@@ -187,7 +187,7 @@ func unignored(t datadir.Dir, all []datadir.File) []datadir.File {
 	return slices.DeleteFunc(all, func(f datadir.File) bool { return slices.ContainsFunc(strings.Split(f.Path, "/"), t.Ignores) })
 }
 
-// declare takes the folders of a guessed split that the owner has not named.
+// declare adopts the folders of a guessed split, unless the owner has named them.
 func (p *Proposal) declare(guess layout.Split) {
 	if s := &p.Layout.Split; s.Train == "" {
 		if s.Train = guess.Train; s.Test == nil {
@@ -250,7 +250,7 @@ func mentionTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 	if err != nil {
 		return
 	}
-	classOf, folderOf := map[string]int{}, map[int]string{} // alike, if both tell the same images apart
+	classOf, folderOf := map[string]int{}, map[int]string{} // the two maps stay consistent if table and folders divide the images alike
 	for _, f := range l.Images {
 		folder := path.Dir(f.Path)
 		if f.Unusable != "" {
@@ -267,7 +267,7 @@ func mentionTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 	}
 }
 
-// borrowed is a folder that Close leaves open.
+// borrowed wraps a folder so that its Close does nothing.
 func borrowed(t datadir.Dir) datadir.Dir {
 	if files, ok := t.FS.(fs.StatFS); ok {
 		t.FS = struct{ fs.StatFS }{files}
@@ -291,11 +291,11 @@ func orderClasses(t datadir.Dir, p *Proposal) error {
 	return nil
 }
 
-// shape is how the images of a folder lie in it.
+// shape summarises how a folder's images are nested.
 type shape struct {
 	images  []string
 	folders map[string]int // the images below each folder at the top
-	depths  map[int]int    // how many images lie in so many folders
+	depths  map[int]int    // the number of images at each depth
 	deepest int
 }
 
@@ -314,8 +314,7 @@ func shapeOf(images []string) shape {
 
 func (s shape) names() []string { return slices.SortedFunc(maps.Keys(s.folders), table.CompareNatural) }
 
-// generic says whether all folders at the top are called after what any collection has,
-// and after no class.
+// generic reports whether all top-level folders have names such as train or images, and none has the name of a class.
 func (s shape) generic() bool {
 	for name := range s.folders {
 		if !layout.IsPart(name) && !collectionName.MatchString(name) {
@@ -329,8 +328,7 @@ var collectionName = regexp.MustCompile(`(?i)^(.*[^a-z])?(images?|imgs?|pictures
 
 var imagesFolder = regexp.MustCompile(`(?i)^(jpeg|raw|original|input)?[-_ ]?(images?|imgs?|img_dir)$`)
 
-// checkFolders asks about folders that are rather people than classes: the names of
-// classes are published.
+// checkFolders asks about folders that look more like people than classes, since the names of classes are published.
 func (p *Proposal) checkFolders(s shape) {
 	names := s.names()
 	if i := slices.IndexFunc(names, imagesFolder.MatchString); i >= 0 && len(names) > 1 && !slices.ContainsFunc(names, maskFolder.MatchString) {
@@ -348,7 +346,7 @@ func (p *Proposal) checkFolders(s shape) {
 	p.ask(problem.NamedPeople, "%d folders may be people and no classes, such as %q: the names of classes are published, and those of people must not be. If each is a person or an object of its own, say %s: all images are of one class then, and those of a folder belong together. If each is a class, say --paths 'CLASS/*'", len(names), names[0], remedy)
 }
 
-// AlikeClasses tells of classes that are likely one.
+// AlikeClasses remarks on classes whose names are so alike that they are probably one class.
 func AlikeClasses(names []string) problem.Notes { return alike("class", "classes", names) }
 
 // AlikeKinds is AlikeClasses for kinds of region.
@@ -375,8 +373,8 @@ func alike(singular, plural string, names []string) (remarks problem.Notes) {
 	return remarks
 }
 
-// ArePeople says whether folders are called after people or things with a number each, or
-// are many and either have few images each or are called by codes.
+// ArePeople reports whether folders seem to hold one person or object each. That is so if they have names such as
+// patient7, or if there are many and they either have few images each or are named by codes.
 func ArePeople(names []string, images int) bool {
 	people, numbered, coded := 0, 0, 0
 	for _, name := range names {
@@ -395,7 +393,7 @@ func ArePeople(names []string, images int) bool {
 }
 
 const (
-	// FewOfAPerson is a number of images that a person rarely has, and a class mostly.
+	// A person rarely has FewOfAPerson images, and a class mostly has more.
 	FewOfAPerson = 20
 	manyFolders  = 30
 )
@@ -404,11 +402,12 @@ var (
 	personName = regexp.MustCompile(`(?i)^(.*[^a-z])?(patients?|pat|pt|pid|mrn|subjects?|subj|sub|persons?|people|participant|proband|case|client|customer|donor|volunteer|employee|user|study|series|animal|mouse|serial|device|sn)[-_ .#]*[0-9]+([^a-z].*)?$`)
 	codeName   = regexp.MustCompile(`^[A-Za-z]{1,4}[-_ ]?\d+\w*$`)
 	cohortID   = regexp.MustCompile(`^[A-Za-z].*[-_]\d{4,}([-_].*)?$`) // as LIDC-IDRI-0001
-	// idName is an identity: letters and many digits, or a number with zeros in front.
+	// idName matches an id: letters and many digits, or a number with leading zeros.
 	idName = regexp.MustCompile(`^([A-Za-z]{0,4}[-_ ]?(\d{3,}|0\d+)|[0-9a-fA-F]{8,}|[\d.]{12,}|[0-9a-fA-F-]{36})$`)
 )
 
-// proposePaths is for images whose classes no table gives, and no folders at the top.
+// proposePaths proposes a pattern of paths, for images whose classes come neither from a table nor from the top-level
+// folders.
 func proposePaths(t datadir.Dir, p *Proposal, s shape, all []datadir.File) error {
 	names := s.names()
 	boxes := besideEach(all)
@@ -452,7 +451,7 @@ func proposePaths(t datadir.Dir, p *Proposal, s shape, all []datadir.File) error
 	return nil
 }
 
-// looseImages says how images can be told apart that lie in no folder.
+// looseImages returns the error for images that lie in no sub-folder, with advice on giving them classes.
 func looseImages(t datadir.Dir, s shape, all []datadir.File, root string) error {
 	i := slices.IndexFunc(s.images, func(at string) bool { return codec.FormatOf(t, path.Join(root, at)) != nil })
 	if i < 0 {
@@ -465,7 +464,8 @@ func looseImages(t datadir.Dir, s shape, all []datadir.File, root string) error 
 	return problem.NoClassFolders.Errorf("%s holds images, such as %s, %s, but no folder for each class: %s", t.Where, s.images[i], codec.FormatOf(t, path.Join(root, s.images[i])).Name, remedy)
 }
 
-// likelyBeginnings is the pattern of files whose names may begin with a class, and the classes.
+// likelyBeginnings finds a pattern such as CLASS_* by which the files' names begin with their classes, and returns it
+// with those classes.
 func likelyBeginnings(images []string) (pattern string, classes []string) {
 	names := make([]string, len(images))
 	for i, at := range images {
@@ -480,7 +480,8 @@ func likelyBeginnings(images []string) (pattern string, classes []string) {
 	return "", nil
 }
 
-// beginnings are the classes that names may begin with: some, with several images each.
+// beginnings returns the classes that a pattern reads from the names. It returns nil unless all names match, and give 2
+// to 50 classes of at least two images on average.
 func beginnings(names []string, pattern string) []string {
 	p, err := layout.ParsePaths(pattern, nil)
 	if err != nil {
@@ -502,7 +503,7 @@ func beginnings(names []string, pattern string) []string {
 
 // nested proposes a reading of folders in folders.
 func nested(t datadir.Dir, p *Proposal, s shape) error {
-	inner := map[string]int{} // folders of the second level, by how many of the first have one
+	inner := map[string]int{} // for each name on the second level, how many top-level folders have it
 	seen := map[string]bool{}
 	for _, at := range s.images {
 		if parts := strings.Split(at, "/"); len(parts) > 2 && !seen[parts[0]+"/"+parts[1]] {
@@ -531,7 +532,7 @@ func nested(t datadir.Dir, p *Proposal, s shape) error {
 		p.Layout.Paths, units = "*/CLASS/"+below, " --unit-folder 2"
 	case secondUnits:
 		p.Layout.Paths, units = "CLASS/*/"+below, " --unit-folder 1"
-	case len(second) > 1 && len(seen) > len(second)+len(second)/2: // most recur
+	case len(second) > 1 && len(seen) > len(second)+len(second)/2: // most names on the second level recur in several folders
 		p.Layout.Paths = "*/CLASS/" + below
 	default:
 		p.Layout.Paths = "CLASS/**"
@@ -562,7 +563,7 @@ func areIdentifiers(names, others []string) bool {
 	return len(others) > 1 && len(names) > 5*len(others) && 2*numbered > len(names)
 }
 
-// other is the pattern that is most often meant where this one is not.
+// other returns the pattern that is most often the right one if this one is wrong.
 func other(pattern string) string {
 	if strings.HasPrefix(pattern, "CLASS") {
 		return "*/CLASS/**"

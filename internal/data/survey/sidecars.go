@@ -12,12 +12,12 @@ import (
 	"github.com/dploda/dploda/internal/data/layout"
 )
 
-// masksOf are patterns for masks, which mark a place in an image of the same name: files among the
-// images, and folders beside theirs. A folder needs both a telling name and files that are called
-// like images elsewhere; where that leaves doubt it is named, and stays.
+// masksOf returns patterns for data.ignore that match masks: files such as 1_mask.png among the images, and folders of
+// masks beside them. A folder counts if its name suggests masks and its files are named like images elsewhere. If only
+// one of these holds, it is returned in doubtful instead.
 func masksOf(all []datadir.File) (patterns, doubtful []string) {
-	stems, partners := map[string]bool{}, map[string]string{} // the latter with their folders
-	files := map[string][]string{}                            // of folders that are called after masks
+	stems, partners := map[string]bool{}, map[string]string{} // partners maps an image's stem to its folder
+	files := map[string][]string{}                            // the stems in each folder whose name suggests masks
 	for _, f := range all {
 		folder, stem := tellingFolder(f.Path), layout.Stem(path.Base(f.Path))
 		if !datadir.MayBeImage(f.Path) {
@@ -70,13 +70,14 @@ func masksOf(all []datadir.File) (patterns, doubtful []string) {
 	return slices.Sorted(maps.Keys(found)), doubtful
 }
 
-// namesMasks reports whether a pattern of data.ignore is called after masks.
+// namesMasks reports whether a pattern of data.ignore is meant for masks, such as *_mask*.
 func namesMasks(pattern string) bool {
 	name := strings.Trim(pattern, "*")
 	return onlyMasks.MatchString(name) || maskFile.MatchString("a"+layout.Stem(name))
 }
 
-// tellingFolder is the name of a file's folder, or of one further up that holds only masks, as in Masks/CLASS.
+// tellingFolder returns the name of a file's folder, or of a folder further up whose name says that it holds masks, as
+// in Masks/CLASS.
 func tellingFolder(file string) string {
 	for dir := path.Dir(file); dir != "." && !imagesFolder.MatchString(path.Base(dir)); dir = path.Dir(dir) {
 		if onlyMasks.MatchString(path.Base(dir)) {
@@ -86,15 +87,15 @@ func tellingFolder(file string) string {
 	return path.Base(path.Dir(file))
 }
 
-// sparingClasses removes the patterns that would leave a class of a declared layout without images:
-// its owner asks for those files.
+// sparingClasses removes the patterns that would leave a class of a declared layout without images, since the owner has
+// asked for those files.
 func sparingClasses(patterns []string, t datadir.Dir, y layout.Layout) []string {
 	if patterns == nil {
 		return nil
 	}
 	l, err := layout.ListDir(y, borrowed(t), layout.Train, nil)
 	if err != nil {
-		return patterns // the survey reports it
+		return patterns // the caller's listing reports the error
 	}
 	return slices.DeleteFunc(patterns, func(pattern string) bool {
 		t.Ignore = []string{pattern}
@@ -128,8 +129,8 @@ func (p *Proposal) declareNNUNet(all []datadir.File) {
 	}
 }
 
-// maskFilesOf are patterns for masks that lie in one folder with their images, where both are called
-// after the case, as CASE_seg beside CASE or CASE_t1, or where the mask is called nothing else.
+// maskFilesOf returns patterns for masks that lie in one folder with their images. Either both are named after the
+// case, as CASE_seg beside CASE or CASE_t1, or the mask has a bare name such as mask.png.
 func maskFilesOf(all []datadir.File) []string {
 	cases := map[string]bool{} // each folder of images, and each beginning of an image's path up to a separator
 	masks := map[[2]string]bool{}
@@ -167,10 +168,9 @@ var (
 	onlyMasks  = regexp.MustCompile(`(?i)^((train|training|test|val|validation|binary|seg|segmentation)[-_ .]*)?(` + maskWords + `)$`)
 )
 
-// notesOf are patterns for notes among the images of class folders, and for folders that
-// hold nothing else.
+// notesOf returns patterns for files that are not images within class folders, and for folders that hold no image.
 func notesOf(all []datadir.File) []string {
-	pictured := map[string]bool{} // by their names, as patterns go
+	pictured := map[string]bool{} // the folders with images, by name alone, as a pattern would match them
 	for _, f := range all {
 		for folder := path.Dir(f.Path); datadir.MayBeImage(f.Path) && folder != "."; folder = path.Dir(folder) {
 			pictured[path.Base(folder)] = true
@@ -189,8 +189,8 @@ func notesOf(all []datadir.File) []string {
 	return slices.Sorted(maps.Keys(patterns))
 }
 
-// besideEach is a file of notes that lies beside an image under its name, where at least half
-// of the images have one.
+// besideEach returns an example of a text file that has an image's name, if at least half of the images have such a
+// file.
 func besideEach(all []datadir.File) (example string) {
 	notes, images, noted := map[string]string{}, 0, 0
 	for _, f := range all {

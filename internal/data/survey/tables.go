@@ -18,8 +18,8 @@ import (
 	"github.com/dploda/dploda/internal/format/terminal"
 )
 
-// tablesOf are the files that may be tables of labels. Text and JSON files that are called like an
-// image are its sidecars. A packed table gives way to the one that was unpacked beside it.
+// tablesOf returns the files that may be tables of labels. It skips text and JSON files that are named like an image,
+// which are its sidecars, and a compressed table whose unpacked copy lies beside it.
 func tablesOf(all []datadir.File) (tables []string) {
 	stems, there := map[string]bool{}, map[string]bool{}
 	for _, f := range all {
@@ -51,7 +51,7 @@ type tableSurvey struct {
 	known     layout.Layout
 	images    []datadir.File
 	tables    []string
-	hasTrain  bool // a folder is called after training images
+	hasTrain  bool // a folder has a name such as train
 	annotated bool // boxes are read
 }
 
@@ -120,7 +120,8 @@ func proposeTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 	return true, nil
 }
 
-// isTableInCodePage reports whether a text file that could not be read, as a note says, seems to list images.
+// isTableInCodePage reports whether a file that could not be read because of its encoding seems to list images. note is
+// the error from reading it.
 func (s tableSurvey) isTableInCodePage(file, note string) bool {
 	return strings.HasSuffix(note, table.NotText) && slices.ContainsFunc(sample(layout.Paths(s.images), 100), func(image string) bool {
 		return bytes.Contains(head(s.Dir, file), []byte(layout.Stem(path.Base(image))))
@@ -140,7 +141,7 @@ func (s tableSurvey) adviceOnTables() string {
 	return ""
 }
 
-// noLabelTable are tables that competitions put beside the one with the labels.
+// noLabelTable matches tables such as sample_submission.csv, which competitions put beside the table of labels.
 var noLabelTable = regexp.MustCompile(`(?i)^(.*[^a-z])?(sample|submission|test)([^a-z].*)?$`)
 
 func isTestTable(file string) bool {
@@ -163,13 +164,14 @@ func (s tableSurvey) folderNames() []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// heldOut says whether a folder is surely held out: a word in its name counts beside a folder train only.
+// heldOut reports whether a folder is surely held out. A name that merely contains a word such as test counts only if
+// there is also a folder such as train.
 func (s tableSurvey) heldOut(name string) bool {
 	return heldOutValue.MatchString(shardNumber.ReplaceAllString(name, "")) || s.hasTrain && layout.IsHeldOut(name)
 }
 
-// try reads a file as the table of the images in its folder or, if it names none of them, of all.
-// Without a proposal the note says why.
+// try reads a file as the table of the images in its own folder or, if it names none of them, of all images. If that
+// fails, p is nil and note says why.
 func (s tableSurvey) try(file string) (p *Proposal, note string) {
 	note = file + " names no images that are there"
 	for _, folder := range slices.Compact([]string{path.Dir(file), "."}) {
@@ -217,7 +219,7 @@ func (s tableSurvey) try(file string) (p *Proposal, note string) {
 				p.Layout.Split.TestColumn, p.Layout.Split.TestValues = byRow.TestColumn, byRow.TestValues
 			}
 			if s.known.Archives == archive.Folders && s.known.Split.Test == nil {
-				for i, pattern := range p.Layout.Split.Test { // shards by the hundred
+				for i, pattern := range p.Layout.Split.Test { // there may be hundreds of numbered shards
 					p.Layout.Split.Test[i] = shardNumber.ReplaceAllString(pattern, "$1*")
 				}
 				p.Layout.Split.Test = slices.Compact(p.Layout.Split.Test)
@@ -228,7 +230,7 @@ func (s tableSurvey) try(file string) (p *Proposal, note string) {
 	return nil, note
 }
 
-// read are the facts of a table, or of each sheet of a workbook, that names images.
+// read returns the facts of a table, or of each sheet of a workbook, that names images.
 func (s tableSurvey) read(file string, m *layout.Matcher) (all []*tableFacts, err error) {
 	spec := s.known.Table
 	spec.File = file
@@ -273,7 +275,7 @@ func (s tableSurvey) readSheet(spec layout.Table, m *layout.Matcher) (*tableFact
 	if s.findFolderRows(f, m); f.image < 0 {
 		return f, nil
 	}
-	// The first line may be of an image that is missing: an ending shows that, too.
+	// The first line is data if it names an image. That image may be missing, so an image's ending counts too.
 	name := rows.Columns[f.image]
 	if !spec.NoHeader && (rows.Separator != "" || rows.Sheets != nil) && (m.Find(name) != layout.None || imageEnding.MatchString(name)) {
 		spec.NoHeader, spec.Separator = true, rows.Separator
@@ -285,8 +287,8 @@ func (s tableSurvey) readSheet(spec layout.Table, m *layout.Matcher) (*tableFact
 
 var imageEnding = regexp.MustCompile(`(?i)\.(png|jpe?g|tiff?|bmp|webp|gif|dcm|p[bgp]m|(nii|img)(\.gz)?)$`)
 
-// findTestTables declares the tables that are called after held-out images and name some in the
-// training folder, or label those in a held-out one.
+// findTestTables declares the tables with names such as test.csv, if they name images in the training folder or label
+// the images in a held-out folder.
 func (s tableSurvey) findTestTables(p *Proposal) {
 	split := &p.Layout.Split
 	m := layout.NewMatcher(layout.Paths(s.images), nil)
@@ -325,7 +327,7 @@ func (s tableSurvey) findTestTables(p *Proposal) {
 	}
 }
 
-// askAboutFolders asks about folders that are trained on though their names speak against it.
+// askAboutFolders asks about folders that would be trained on although their names suggest that they are held out.
 func (s tableSurvey) askAboutFolders(p *Proposal) {
 	if s.known.Split.Train != "" || s.known.Split.Test != nil {
 		return
@@ -355,7 +357,7 @@ func (s tableSurvey) askAboutFolders(p *Proposal) {
 	}
 }
 
-// bestListing lists the training images by the rule of matching that labels most.
+// bestListing lists the training images by the value of data.table.match that labels the most of them.
 func (s tableSurvey) bestListing(y layout.Layout, classes []string) (best *layout.Listing, match string, _ error) {
 	most := -1
 	rules := []string{layout.ByPath, layout.ByName}
@@ -383,12 +385,12 @@ func (s tableSurvey) bestListing(y layout.Layout, classes []string) (best *layou
 	return best, match, nil
 }
 
-// settle declares how rows are matched, and orders the classes.
+// settle sets data.table.match, and orders the classes.
 func (s tableSurvey) settle(p *Proposal) {
 	y := p.Layout
 	best, match, err := s.bestListing(y, p.Classes)
 	if err != nil {
-		return // the survey lists it again
+		return // the caller's listing reports the error
 	}
 	if p.Layout.Table.Match = match; p.Classes != nil {
 		return

@@ -14,8 +14,8 @@ import (
 	"github.com/dploda/dploda/internal/data/problem"
 )
 
-// UnitsInNames proposes a unit pattern where the names of files suggest that a person lies in several of the
-// files' present units.
+// UnitsInNames proposes a unit pattern if the files' names suggest that one person's images lie in several units.
+// present has each file's current unit.
 func UnitsInNames(files []datadir.File, present []int) problem.List {
 	const samples = 5 // an odd file should not decide which patterns are tried
 	images := withoutDates(files)
@@ -34,7 +34,8 @@ func UnitsInNames(files []datadir.File, present []int) problem.List {
 	return nil
 }
 
-// proposePattern advises a pattern that gives each unit so many files, unless it would make one unit of strangers.
+// proposePattern returns the advice to use a pattern, given the number of files in each unit that it makes. If it would
+// merge different people into one unit, the advice is a table instead.
 func proposePattern(pattern string, units map[string]int, example string) problem.Problem {
 	p := problem.Problem{
 		Cause:    "the file names suggest people or objects with several images each, " + LessThanEpsilon,
@@ -60,8 +61,8 @@ var (
 	dateInName   = regexp.MustCompile(`(^|\D)(19|20)\d\d-?[01]\d-?[0-3]\d$`)
 )
 
-// unitPatternsOf are the patterns that a name suggests, the likeliest first. A config is public, so
-// they hold only separators and common words.
+// unitPatternsOf returns the patterns that a file's name suggests, the likeliest first. A config is public, so they
+// contain only separators and common words.
 func unitPatternsOf(file string) (patterns []string) {
 	name := layout.Stem(path.Base(file))
 	if m := personInName.FindStringSubmatch(name + "."); m != nil {
@@ -78,8 +79,8 @@ func unitPatternsOf(file string) (patterns []string) {
 	return patterns
 }
 
-// groupsOf counts the files of each unit that a pattern makes, and finds two of one. It returns none unless
-// most names match and the units are plausible: neither single images, nor days, nor the classes.
+// groupsOf counts the files of each unit that a pattern makes, and finds a pair of files in one such unit. It returns
+// nothing unless most names match and the units are plausible: not single images, days or the classes.
 func groupsOf(images []datadir.File, present []int, pattern string) (units map[string]int, pair []int) {
 	p, err := layout.ParseUnitPattern(pattern)
 	if err != nil {
@@ -114,8 +115,9 @@ func groupsOf(images []datadir.File, present []int, pattern string) (units map[s
 	return names, pair
 }
 
-// namesClasses reports whether units, with so many files each, are rather the classes' prefixes: no more than the
-// classes, or few more, as in "m (1)" and "m2 (1)", with most files under a word that has no number.
+// namesClasses reports whether the units, given with their numbers of files, are really the classes' prefixes. That is
+// so if there are no more units than classes. It is also so for up to twice as many, as with "m (1)" and "m2 (1)", if
+// most files are in units without a digit.
 func namesClasses(units map[string]int, classes int) bool {
 	surplus := 0
 	for name, files := range units {

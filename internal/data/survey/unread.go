@@ -16,8 +16,8 @@ import (
 	"github.com/dploda/dploda/internal/data/problem"
 )
 
-// A run without the regions that a folder has would spend the budget all the same. So each file that
-// looks like an annotation is read, or else named, and a survey stops where regions would be lost.
+// A run that overlooks a folder's annotations would spend its budget and make no masks or boxes. So each file that
+// looks like an annotation is either read or reported, and the survey asks a question if regions would be lost.
 
 // signatures are how the files of some formats begin.
 var signatures = map[string]*regexp.Regexp{
@@ -26,7 +26,7 @@ var signatures = map[string]*regexp.Regexp{
 	annotation.VOC:  regexp.MustCompile(`<(ro)?bndbox`),
 }
 
-// lookalikes are the contents of annotations in any format, by the endings of their files.
+// lookalikes match the contents of annotations in any format, including formats that dploda cannot read.
 var lookalikes = []struct {
 	endings, what string
 	content       *regexp.Regexp
@@ -45,13 +45,14 @@ var (
 	fourNumbers   = regexp.MustCompile(`(?m)^[^\s,]*([ ,\t]+-?[\d.]+){3}[ ,\t]+-?\d`)
 )
 
-// calledMask judges a file by its name and folder.
+// calledMask reports whether a file's name or folder suggests a mask.
 func calledMask(file string) bool {
 	stem := strings.TrimSuffix(path.Base(file), path.Ext(file))
 	return maskFolder.MatchString(tellingFolder(file)) || maskFile.MatchString(stem) || onlyMask.MatchString(path.Base(file))
 }
 
-// likeAnnotation says what a file that is no image seems to hold, or "". paired says that it is called like an image.
+// likeAnnotation says what annotation a file that is no image seems to hold, or returns "". paired says that the file
+// is named like an image.
 func likeAnnotation(t datadir.Dir, file string, paired bool) string {
 	if arrayEnding.MatchString(file) {
 		return map[bool]string{true: "masks"}[calledMask(file) && (paired || strings.Contains(strings.ToLower(path.Base(file)), "mask"))]
@@ -88,7 +89,7 @@ func HoldsAnnotation(t datadir.Dir, file string) bool {
 	return !datadir.MayBeImage(file) && !noObjects.MatchString(path.Base(file)) && likeAnnotation(t, file, false) != ""
 }
 
-// sample is about n of some files, evenly spaced.
+// sample returns about n of the files, evenly spaced.
 func sample(files []string, n int) (some []string) {
 	for i := 0; i < len(files); i += 1 + len(files)/n {
 		some = append(some, files[i])
@@ -96,7 +97,7 @@ func sample(files []string, n int) (some []string) {
 	return some
 }
 
-// imageOf is the image whose name, alone or before a separator, begins a file's; else "".
+// imageOf returns the image that a file seems to belong to, such as 17.png for 17_mask.png or 17.txt, or "".
 func (p *Proposal) imageOf(file string) string {
 	if p.byStem == nil {
 		p.byStem = map[string]string{}
@@ -113,7 +114,8 @@ func (p *Proposal) imageOf(file string) string {
 	return ""
 }
 
-// sharedAmong are the first of some files that may serve many images.
+// sharedAmong returns at most maxTables of the files, preferring those that are named like no image and so may serve
+// many.
 func (p *Proposal) sharedAmong(files []string) []string {
 	rank := func(file string) int { return min(len(p.imageOf(file)), 1) }
 	files = slices.SortedStableFunc(slices.Values(files), func(a, b string) int { return rank(a) - rank(b) })
@@ -125,8 +127,8 @@ type Unread struct{ File, Holds string }
 
 func (u Unread) String() string { return u.File + ", with " + u.Holds }
 
-// unread returns those of some files that look like annotations. Images among them are masks. Of
-// many with one ending, it opens a thousand that are called like images, and a hundred others.
+// unread returns the files that look like annotations; an image among them counts as a mask. For each ending it opens
+// only about a thousand files that are named like images, and a hundred others.
 func (p *Proposal) unread(t datadir.Dir, files []string) (found []Unread) {
 	groups := map[string][]string{}
 	for _, file := range files {
@@ -154,7 +156,7 @@ const (
 	ComeWithout = "the synthetic images will come without masks or boxes"
 )
 
-// askAboutUnread is for a folder in which no annotation was found that can be read.
+// askAboutUnread asks or remarks about files that look like annotations, in a folder where none could be read.
 func (p *Proposal) askAboutUnread(t datadir.Dir, all []datadir.File, files []string, damage string) {
 	unread := p.unread(t, files)
 	allFlawless := !slices.ContainsFunc(p.Images, func(image string) bool { return !flawless.MatchString(path.Base(path.Dir(image))) })

@@ -17,9 +17,9 @@ import (
 	"github.com/dploda/dploda/internal/format/terminal"
 )
 
-// unusedFiles is what lies in a data folder and a layout does not read.
+// unusedFiles lists what lies in a data folder but is not read by a layout.
 type unusedFiles struct {
-	folders          map[string]int // the images in each, with those below it
+	folders          map[string]int // the number of images in and below each folder
 	loose            []string       // images beside the class folders
 	tables, archives []string
 }
@@ -51,7 +51,8 @@ func unusedOf(y layout.Layout, all []datadir.File) unusedFiles {
 	return u
 }
 
-// folderList names the folders that are called after held-out images, or the others.
+// folderList describes the unused folders with names such as test or, if heldOut is false, all the other unused
+// folders.
 func (u unusedFiles) folderList(heldOut bool) (first, list string) {
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(u.folders)) {
@@ -63,7 +64,7 @@ func (u unusedFiles) folderList(heldOut bool) (first, list string) {
 	return first, layout.Joined(parts)
 }
 
-// remarks name the loose images, the archives and what more is given.
+// remarks returns one remark that lists more, the loose images and the archives.
 func (u unusedFiles) remarks(more ...string) problem.Notes {
 	if n := len(u.loose); n > 0 {
 		more = append(more, fmt.Sprintf("%s outside the folders that are read, such as %s", terminal.Count(n, "file"), u.loose[0]))
@@ -75,8 +76,8 @@ func (u unusedFiles) remarks(more ...string) problem.Notes {
 	return problem.Notes{problem.Unused.New("not used: " + strings.Join(more, "; "))}
 }
 
-// nameUnused names all that the proposal does not read. It asks where that may be images to train
-// on, or the labels of images that are all of one class.
+// nameUnused remarks on everything that the proposal does not read. It asks a question instead if that may be images to
+// train on, or the labels of images that would otherwise all be of one class.
 func (p *Proposal) nameUnused(t datadir.Dir, all []datadir.File, known layout.Layout) {
 	u := unusedOf(p.Layout, all)
 	first, folders := u.folderList(false)
@@ -104,9 +105,9 @@ func (p *Proposal) nameUnused(t datadir.Dir, all []datadir.File, known layout.La
 	}
 }
 
-// withoutEffect names what the owner has said of files that are not there.
+// withoutEffect remarks on the owner's flags that refer to files which are not there.
 func withoutEffect(t datadir.Dir, known layout.Layout) (remarks problem.Notes) {
-	if mounted, ok := t.FS.(archive.FS); ok { // it does not hold what is ignored
+	if mounted, ok := t.FS.(archive.FS); ok { // a mounted archive does not list ignored files, so --ignore cannot be checked
 		if known.Archives != "" && len(mounted.Archives) == 0 {
 			return problem.Notes{problem.NoEffect("archives").New("--archives has no effect, since there is no archive")}
 		}
@@ -126,8 +127,8 @@ func withoutEffect(t datadir.Dir, known layout.Layout) (remarks problem.Notes) {
 	return remarks
 }
 
-// Unused tells the owner of a run which images it does not read, and of rows that it reads though
-// their table holds them out.
+// Unused tells a run's owner which images the run does not read, and which rows it trains on although their table marks
+// them as held out.
 func Unused(y layout.Layout, dir string) (remarks []string) {
 	t, err := layout.Open(y, dir)
 	if err != nil {
@@ -157,7 +158,7 @@ func Unused(y layout.Layout, dir string) (remarks []string) {
 	return remarks
 }
 
-// Doubts are what its names say against the way in which a folder is read.
+// Doubts returns the signs, in the names of a listing's files and folders, that the folder is being read wrongly.
 func Doubts(l *layout.Listing) (all []string) {
 	s := shapeOf(layout.Paths(l.Images))
 	if names := s.names(); len(names) > 1 && s.generic() && slices.Contains(l.Classes, names[0]) {
