@@ -102,7 +102,7 @@ func regionArray(in arrayFolder, images string, boxesOnly bool) (name string, bo
 	return "", false
 }
 
-// texts are those in an array; nil if there is no such.
+// texts returns the strings in an array, or nil if there is no such array.
 func (p arrayFolder) texts(name string) (all []string) {
 	_ = p.array(name, func(a *npy, _ int64) error {
 		labels, names, err := a.classes()

@@ -118,7 +118,8 @@ func (f *Found) surveyAnnotations(p *survey.Proposal, known Known, root string, 
 	return nil
 }
 
-// namesOfValues are those that a file gives. What is wrong with them counts unless the owner gives all values.
+// namesOfValues returns the names that a file gives to the annotations' values. A fault in them counts unless the owner
+// gives all values.
 func (a *FoundAnnotations) namesOfValues(r *annotation.Reader, p *survey.Proposal, given survey.Annotations, folder string) (annotation.Names, error) {
 	names, err := r.Names(p.NameFiles)
 	if names.Values == nil && strings.Contains(folder, "VOC20") {

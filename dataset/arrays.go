@@ -25,7 +25,7 @@ type labelled struct {
 	pixels *spool.Buffer
 	whole  []uint8 // all pixels, where those of an image do not lie together
 	labels []uint16
-	// names are those of the labels, where the data have some.
+	// names are the labels' names, if the data have any.
 	names   []string
 	anySide bool // idx files may hold images beyond maxSide
 }

@@ -83,7 +83,7 @@ type derived struct {
 
 func (d *derived) entrySize() int { return 2*sha256.Size + 4*d.size }
 
-// checksum is that of an entry without it.
+// checksum returns the checksum of an entry, which is given without its stored checksum.
 func (d *derived) checksum(h hash.Hash, entry []byte) []byte {
 	h.Reset()
 	h.Write([]byte(d.head))

@@ -16,7 +16,7 @@ import (
 
 var photoEnding = regexp.MustCompile(`(?i)\.(png|jpe?g)$`)
 
-// dicomFiles are those of a listing, with their tags. Unless slices are declared, names that end like
+// dicomFiles returns the DICOM files of a listing, with their tags. Unless slices are declared, names that end like
 // photographs are trusted, since no image then depends on another.
 func dicomFiles(l *layout.Listing) []taggedFile {
 	files := layout.Paths(l.Images)

@@ -25,7 +25,7 @@ import (
 	"github.com/dploda/dploda/internal/data/testfiles/workbook"
 )
 
-// generators are those of TestOneUnitChangesNoOther, by the names of registeredReaders.
+// generators returns the generators of test files for TestOneUnitChangesNoOther, by the names in registeredReaders.
 func generators(t *testing.T) map[string]generator {
 	all := map[string]generator{
 		"annotations/masks": ownFiles("masks", ".png", "1", func(t *testing.T, s example) []byte { return testfiles.PNG(t, s.mask()) }),

@@ -23,7 +23,7 @@ const (
 func (s Split) images() string { return string(s) + "-images-idx3-ubyte" }
 func (s Split) labels() string { return string(s) + "-labels-idx1-ubyte" }
 
-// idxFiles are those of a split.
+// idxFiles returns the image and label files of a split.
 func (p arrayFolder) idxFiles(split Split) (images, labels []string, err error) {
 	image, err1 := p.plainOrGzip(split.images())
 	label, err2 := p.plainOrGzip(split.labels())

@@ -158,7 +158,7 @@ func (c *imageCache) add(d decoded) {
 	c.entries, c.missed = append(c.entries, d.Entry), c.missed || d.offset == 0
 }
 
-// tags are those of the images that were added; nil: their key is not known.
+// tags returns the tags of the images that were added, or nil if their key is not known.
 func (c *imageCache) tags() [][16]byte {
 	if c.source.Kept.Key == nil {
 		return nil

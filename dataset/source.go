@@ -55,7 +55,7 @@ type Opened struct {
 	Names []string
 	// LeftOut are the files that Source.LeaveOut left out.
 	LeftOut []Unreadable
-	// Attributes are those of each image; nil without Layout.Attributes.
+	// Attributes holds each image's attributes; nil without Layout.Attributes.
 	Attributes []attributes.Row
 	// Annotation returns an image's masks or boxes; it is nil where none were read.
 	Annotation func(image int) regions.Annotation
@@ -67,13 +67,13 @@ type Opened struct {
 	arrays    *Source // of the other kinds
 	split     Split
 	transform Transform
-	// series are those of its DICOM files, and passedOver their files that are none of the declared slices.
+	// series are the series of its DICOM files, and passedOver their files that are not among the declared slices.
 	series     []series
 	passedOver []string
 	dicom      []taggedFile // with those that are passed over
 	skipped    []string     // by Layout.SkipDICOM
 	flags      []uint8      // of each image
-	// tags are those of the images in their order, where their key was known: Kept.Key.
+	// tags holds the images' tags in order, if Kept.Key was known when they were read.
 	tags    [][16]byte
 	tagsKey []byte
 	// again opens the images as they were before the transform; nil where there is none.
@@ -481,7 +481,7 @@ func (o *Opened) name(i int) string {
 	return fmt.Sprintf("image %d", i)
 }
 
-// Path is that of an image's file within the data folder, or "image N" for an image in an array.
+// Path returns the path of an image's file within the data folder, or "image N" for an image in an array.
 func (o *Opened) Path(i int) string { return path.Join(o.root, o.name(i)) }
 
 // withFile decodes a file of a listing for use.

@@ -63,8 +63,8 @@ func Likenesses(key []byte, sets ...Dataset) ([][16]byte, error) {
 	return tags, nil
 }
 
-// likenessesPassedOver are those of each DICOM file that is not read, so that other slices of a
-// series open no second budget.
+// likenessesPassedOver returns the likenesses of each DICOM file that is not read, so that other slices of a series
+// open no second budget.
 func (o *Opened) likenessesPassedOver(key []byte) (all [][][16]byte, _ error) {
 	if o.passedOver == nil {
 		return nil, nil

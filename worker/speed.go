@@ -32,7 +32,7 @@ func (r *receiver) measured(phase string) float64 {
 	return 0
 }
 
-// initialSpeed is that of the tasks which know theirs before any step; they do not differ much.
+// initialSpeed returns the speed of the tasks that know theirs before any step; they do not differ much.
 func (s *session) initialSpeed() float64 {
 	if s.o.Homogeneous {
 		return s.o.Speed

@@ -33,7 +33,7 @@ func (r *receiver) begin(phase string) {
 	}
 }
 
-// fragments are those of the current piece: see wire.MaxPiece.
+// fragments collects the fragments of the current piece: see wire.MaxPiece.
 type fragments struct {
 	term, id         uint64
 	received, unsent []byte

@@ -59,8 +59,8 @@ func environmentsCluster() clusterFlags {
 	return clusterFlags{addresses: clusterFromEnvironment(), identity: os.Getenv("DPLODA_IDENTITY")}
 }
 
-// environmentsLedger is that of the cluster which DPLODA_CLUSTER names; nil if it names none, or
-// the run is on images declared public.
+// environmentsLedger returns the ledger of the cluster that DPLODA_CLUSTER names. It returns nil if the variable is
+// unset, or the run's images are declared public.
 func environmentsLedger(cmd *cobra.Command, spec *config.RunSpec) *admission.ClusterLedger {
 	f := environmentsCluster()
 	if len(f.addresses) == 0 || spec.Data.Public {

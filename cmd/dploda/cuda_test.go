@@ -159,7 +159,7 @@ func guideSums(t *testing.T, share string) map[uint64][]float32 {
 	return sums
 }
 
-// drawnPixels are those of all synthetic images, from -1 to 1.
+// drawnPixels returns the pixels of all synthetic images, from -1 to 1.
 func drawnPixels(t *testing.T, share string) (pixels []float32) {
 	paths, err := filepath.Glob(filepath.Join(share, "images", "*", "*.png"))
 	check(t, err)

@@ -15,8 +15,7 @@ import (
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 
-// siteFlags are those of commands on a site's ledger: in a state folder, or a
-// cluster's.
+// siteFlags are the flags of the commands that work on a ledger, in a state folder or in a cluster.
 type siteFlags struct {
 	clusterFlags
 	state string

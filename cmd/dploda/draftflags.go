@@ -17,7 +17,7 @@ import (
 	"github.com/dploda/dploda/internal/run/setup/draft"
 )
 
-// draftFlags are those of the commands that write a config for a folder of images.
+// draftFlags are the flags of the commands that write a config for a folder of images.
 type draftFlags struct {
 	draft.Options
 	out   string

@@ -24,7 +24,7 @@ func newCluster() *cobra.Command {
 		computing(newClusterStart()), computing(newClusterJoin()), newClusterInvite(), newClusterTrial())
 }
 
-// machineFlags are those of start and join.
+// machineFlags are the flags of `cluster start` and `cluster join`.
 type machineFlags struct {
 	cluster.MachineOptions
 	dir, name string

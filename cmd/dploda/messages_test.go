@@ -106,7 +106,7 @@ func (s *source) text(n ast.Node) string {
 // A message is a constant string, and the function or variable that holds it.
 type message struct{ text, holder string }
 
-// messages are those that a node reaches through static calls, and through the errors that it makes.
+// messages returns the messages that a node reaches through static calls, and through the errors that it makes.
 func (s *source) messages(root ast.Node) (all []message) {
 	seen := map[types.Object]bool{}
 	var visit func(ast.Node, string)

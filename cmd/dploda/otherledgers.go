@@ -81,7 +81,7 @@ func refuseClusterCharges(ctx context.Context, domain string) error {
 	return statedir.RefuseClusterDomain(view, domain)
 }
 
-// localLedgers are those on this machine beside a cluster's own.
+// localLedgers returns the ledgers on this machine other than the cluster's own.
 func localLedgers(ctx context.Context, c *api.Client) (statedir.Others, error) {
 	s, err := c.Status(ctx)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
-// longSteps are those of longTiny's fine-tuning.
+// longSteps is the number of steps in longTiny's fine-tuning.
 const longSteps = 40
 
 // longTiny is tiny.yaml with more steps, so that there is time for what happens

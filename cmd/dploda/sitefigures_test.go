@@ -250,7 +250,7 @@ func highWater(pid int) string {
 	return strings.TrimSpace(line)
 }
 
-// loopbackBytes are those that passed the loopback device.
+// loopbackBytes returns how many bytes have passed the loopback device.
 func loopbackBytes(t *testing.T) float64 {
 	b := string(read(t, "/proc/net/dev"))
 	_, rest, _ := strings.Cut(b, "lo:")

@@ -27,7 +27,7 @@ import (
 	"github.com/dploda/dploda/model/pretrained"
 )
 
-// submitFlags are those of submit besides the cluster's.
+// submitFlags are the flags of submit, other than the ones that name the cluster.
 type submitFlags struct {
 	resultFlags
 	data      string

@@ -16,7 +16,7 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-// resultFlags are those of commands that bring a job's results.
+// resultFlags are the flags of the commands that fetch a job's results.
 type resultFlags struct {
 	clusterFlags
 	out string // where share/ goes

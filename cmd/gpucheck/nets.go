@@ -35,7 +35,7 @@ const (
 	dataImages = 4096
 )
 
-// nets are those that are measured, the most telling first.
+// nets returns the networks to measure, the most telling first.
 func (o *options) nets() []net {
 	if o.small {
 		return []net{tiny()}

@@ -25,8 +25,8 @@ type speed struct {
 	Images          int            `json:"images"` // of the step that was measured
 	Steps           int            `json:"steps"`  // measured; the figures are of the median one
 	ImagesPerSecond float64        `json:"images_per_second"`
-	// WholeImages and WholeSeconds are those of the recipe's step. Where it was not
-	// measured as it is, its time is scaled.
+	// WholeImages and WholeSeconds are the size and the time of the recipe's whole step. If a smaller step was
+	// measured, the time is scaled.
 	WholeImages   int     `json:"whole_images"`
 	WholeSeconds  float64 `json:"whole_seconds"`
 	Scaled        bool    `json:"scaled"`

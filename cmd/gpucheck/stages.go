@@ -69,7 +69,7 @@ func newTestbed(o *options) (*testbed, error) {
 	return s, nil
 }
 
-// precisions are those that the checks take.
+// precisions are the precisions in which the checks run.
 var precisions = []cuda.Precision{cuda.Float32, cuda.BFloat16, cuda.SIMT}
 
 // inPrecision is a check that is not run on a GPU without that precision.

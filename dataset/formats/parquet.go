@@ -23,7 +23,7 @@ type parquetFile struct {
 	rows   int64
 	images parquet.LeafColumn
 	masks  readers.Images
-	// names are those of the numbers in a column, by the column.
+	// names holds, for each column, the names of the numbers in it.
 	names map[string][]string
 
 	lock   sync.Mutex

@@ -131,7 +131,7 @@ func plainFact(v parquet.Value, names []string) any {
 	return nil
 }
 
-// parquetValues are those of a column, one after another.
+// parquetValues reads the values of a column, one after another.
 type parquetValues struct {
 	pages  parquet.Pages
 	values parquet.ValueReader

@@ -42,7 +42,7 @@ type Meter struct {
 	delta     float64
 	adjacency Adjacency
 	tolerance float64
-	// directions are those looked at: all of the adjacency's.
+	// directions holds all directions of the adjacency.
 	directions []direction
 	curves     map[direction]*curvature
 	// recalls says that it goes through answers. A training's meter does not: it

@@ -11,9 +11,9 @@ const (
 	replacing                  // P with one example, Q with another
 )
 
-// directions are those whose worst an adjacency's guarantee must cover. Each is
-// composed by itself: the adversary knows all but one example, which is on one
-// side in every step. Replacing is its own mirror image.
+// directions returns the directions of an adjacency, the worst of which its guarantee must cover. Each is composed by
+// itself: the adversary knows all but one example, which is on one side in every step. Replacing is its own mirror
+// image.
 func (a Adjacency) directions() []direction {
 	if a == ReplaceOne {
 		return []direction{replacing}

@@ -29,13 +29,13 @@ func casesOf(mechanisms []plan.Mechanism, events []account.Event) Cases {
 	return Cases{training, parallel}
 }
 
-// GrantedCases are those of Granted.
+// GrantedCases is like Granted, but returns the events as Cases.
 func GrantedCases(mechanisms []plan.Mechanism) Cases { return casesOf(mechanisms, Granted(mechanisms)) }
 
-// CasesGrantedTo are those of GrantedTo.
+// CasesGrantedTo is like GrantedTo, but returns the events as Cases.
 func CasesGrantedTo(r ledger.RunView) Cases { return casesOf(r.Admit.Phases, GrantedTo(r)) }
 
-// SpentCases are those of Spent.
+// SpentCases is like Spent, but returns the events as Cases.
 func SpentCases(r ledger.RunView) Cases {
 	var charged []plan.Mechanism
 	for _, p := range r.Phases {

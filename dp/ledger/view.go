@@ -47,8 +47,7 @@ type RunView struct {
 	Declared bool
 	// Arithmetic is the one that the newest Plan names, "" before the first.
 	Arithmetic string
-	// Kinds are those of the devices that the run's Plans name, in the order in which they
-	// first did.
+	// Kinds lists the device types that the run's Plans name, in the order of their first use.
 	Kinds []string
 	// Restores are the restorations from a checkpoint after which entries were lost.
 	Restores []Restore

@@ -130,9 +130,8 @@ func work(ctx context.Context, o WorkerOptions, client *api.Client, state *worke
 	return nil
 }
 
-// servers are those of the bus, as the coordinators told: one that has lost its own
-// goes to another at once, and asks anew only if nothing comes of that. There it takes
-// the place that it had.
+// servers holds the addresses of the bus that the coordinators have given. A worker that has lost its server tries
+// another at once, and takes its former place there. It asks for new addresses only if that fails.
 type servers struct {
 	urls     []string
 	memory   bus.Memory

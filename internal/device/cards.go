@@ -112,7 +112,7 @@ func (e *onCards) NewOptimizer(int) (Optimizer, error) {
 	return nil, errors.New("an optimizer lies on one card: compile its list for one of device.Cards")
 }
 
-// Memory is that on one card.
+// Memory returns the memory that is needed on one card.
 func (e *onCards) Memory() Memory { return e.each[0].Memory() }
 
 // Close implements [Closer].

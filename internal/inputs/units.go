@@ -10,9 +10,9 @@ import (
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
-// Units are those of training or held-out images, as the config groups them; else each image is a
-// unit. folder is Train's. Private images are refused if one file affects how another is read,
-// unless the run has begun: it was admitted, and its fingerprint fixes its images.
+// Units groups training or held-out images into units as the config says; by default each image is a unit. folder is
+// the one that Train was given. Private images are refused if one file affects how another is read, unless the run has
+// begun: it was admitted, and its fingerprint fixes its images.
 func (r Reader) Units(d config.Data, folder string, train dataset.Dataset) (*dataset.Units, error) {
 	if joint, ok := train.(*renumbered); ok { // units follow from the files
 		train = joint.Dataset

@@ -98,7 +98,7 @@ func configurations(store raft.LogStore) (entries []*raft.Log, err error) {
 	return entries, nil
 }
 
-// places are those of the replicas that are the cluster now.
+// places returns the addresses of the cluster's current replicas.
 func places(entries []*raft.Log, snapshots []*snapshotMeta) (list []Place) {
 	var newest uint64
 	var now []raft.Server

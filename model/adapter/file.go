@@ -24,7 +24,7 @@ type Header struct {
 	Device string
 }
 
-// formatVersion is that of the metadata and the tensors' names.
+// formatVersion is the version of the metadata and the tensors' names.
 const formatVersion = "1"
 
 // The keys of the file's metadata.

@@ -224,7 +224,7 @@ func within(key string, least, most int, values ...int) error {
 // Factor is how many pixels of a side become one latent.
 func (c Config) Factor() int { return 1 << (max(len(c.Channels), len(c.EncoderBlocks)) - 1) }
 
-// channels are those of the latents that a diffusion model sees.
+// channels returns the number of channels of the latents that a diffusion model sees.
 func (c Config) channels() int {
 	if c.Class == VQ {
 		return c.CodeChannels

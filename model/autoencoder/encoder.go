@@ -13,7 +13,7 @@ import (
 // Images are bytes in CHW order, by their index.
 type Images interface{ Image(i int) []uint8 }
 
-// Latents are those of a data set's images, and as private as these.
+// Latents holds the latents of a data set's images. They are as private as the images.
 type Latents struct {
 	Shape  device.Shape
 	Values [][]float32 // by image, in CHW order

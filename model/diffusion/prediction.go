@@ -38,7 +38,7 @@ func (p Prediction) Target(dst, clean, noise []float32, a, s float32) {
 	kernel.Combine(dst, a, noise, -s, clean)
 }
 
-// weights are those of clean and of noise in Target.
+// weights returns the factors of the clean image and of the noise in Target.
 func (p Prediction) weights(a, s float32) (clean, noise float32) {
 	if p == Epsilon {
 		return 0, 1
@@ -55,7 +55,7 @@ func (p Prediction) Clean(dst, x, predicted []float32, a, s float32) {
 	kernel.Combine(dst, a, x, -s, predicted)
 }
 
-// cleanWeights are those of x and of the prediction in Clean.
+// cleanWeights returns the factors of x and of the prediction in Clean.
 func (p Prediction) cleanWeights(a, s float32) (x, predicted float32) {
 	if p == Epsilon {
 		return 1 / a, -s / a

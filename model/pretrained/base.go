@@ -330,7 +330,7 @@ func (b *Base) Schedule() (*diffusion.Tables, [][]float32, error) {
 	return tables, b.Config.TimeTable(b.Traits.Timesteps), nil
 }
 
-// Tables are those of the noise schedule that the network was trained on.
+// Tables returns the tables of the noise schedule that the network was trained on.
 func (t *Traits) Tables() (*diffusion.Tables, error) {
 	first, last := t.betas()
 	return diffusion.NewTablesBetween(t.Schedule, first, last, t.Timesteps)

@@ -12,7 +12,7 @@ import (
 // AutoencoderFolder lies in the folder of a base that dploda saves, if its network works on latents.
 const AutoencoderFolder = "vae"
 
-// latentFormat is that of the Traits of such a base, which versions that know no latents refuse.
+// latentFormat is the Traits.Format of a base with an autoencoder. Versions that know no latents refuse it.
 const latentFormat = 2
 
 // UseAutoencoder makes the base one whose network works on this autoencoder's latents.

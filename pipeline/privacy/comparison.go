@@ -30,7 +30,7 @@ type Comparison struct {
 	Format int              `json:"format"`
 	Domain *Domain          `json:"domain"`
 	Cells  []ComparisonCell `json:"cells"`
-	// EarlierAdapters are those that the base holds already. What they spent adds to the budget.
+	// EarlierAdapters lists the adapters that the base holds already. What they spent adds to the budget.
 	EarlierAdapters []string `json:"earlier_private_adapters"`
 	ThreatModel     []string `json:"threat_model"`
 	ResultsSHA256   string   `json:"results_sha256"`

@@ -29,7 +29,7 @@ type ledgerRunFacts struct {
 	EpsilonSpent  *float64           `json:"epsilon_spent"`
 	Delta         float64            `json:"delta"`
 	Phases        []ledgerPhaseFacts `json:"phases"`
-	// Sites is that of a joint run.
+	// Sites describes the sites of a joint run.
 	Sites *Sites `json:"sites,omitempty"`
 	// Restores are the restorations from a checkpoint whose later ledger was lost.
 	Restores []restoreFacts `json:"restores,omitempty"`

@@ -38,7 +38,7 @@ type Statement struct {
 	// Membership is of the granted charges; a stored statement may lack it.
 	Membership Membership `json:"membership_inference,omitempty"`
 
-	// Kinds are those of the devices that could take part, where these are several.
+	// Kinds lists the device types that could take part, if there are several.
 	Kinds []string `json:"kinds_of_device,omitempty"`
 
 	// Sites is nil in a run of one.

@@ -171,7 +171,8 @@ func (s *Statement) UnitInWords() string {
 	return text
 }
 
-// Assumptions are those on the run's public inputs. Each continues "The guarantee".
+// Assumptions returns the assumptions on the run's public inputs. Each continues a sentence that begins "The
+// guarantee".
 func (s *Statement) Assumptions() (all []string) {
 	if a := s.Base.Autoencoder; a != nil {
 		all = append(all, "holds only if the public autoencoder (sha256 "+a.SHA256+") has not learned from the private images")

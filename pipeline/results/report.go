@@ -49,8 +49,8 @@ type Report struct {
 	// Failure is there where the synthetic images show nothing.
 	Failure *Failure `json:"failure,omitempty"`
 
-	// ClassifierAccuracy is that of the first of Classifiers: trained on the
-	// synthetic images alone, tested on real held-out images.
+	// ClassifierAccuracy is the accuracy of the first of Classifiers: trained on the synthetic images alone, tested on
+	// real held-out images.
 	ClassifierAccuracy *float64 `json:"classifier_accuracy,omitempty"`
 	// BaseAccuracy is the same with images sampled before any private step:
 	// the base under the fresh class embedding.
@@ -82,8 +82,7 @@ type Report struct {
 	// BaselineImages is the number of images that each row beside ours is made of,
 	// but for the real ones.
 	BaselineImages int `json:"baseline_images"`
-	// Classifiers are those of evaluate.classifiers, each trained on the synthetic
-	// images.
+	// Classifiers describes each of evaluate.classifiers, trained on the synthetic images.
 	Classifiers []*Classifier `json:"classifiers"`
 
 	// Rates are left out where they are not known or, of private steps, not told.
@@ -129,7 +128,7 @@ type ShortPhase struct {
 // classifier trained on public images, which it names: it compares with no FID.
 type Frechet struct {
 	Distance float64 `json:"distance"` // synthetic against held-out real images
-	// RealDistance is that of as many real training images.
+	// RealDistance is the same distance for as many real training images.
 	RealDistance    float64 `json:"real_distance"`
 	SyntheticImages int     `json:"synthetic_images"`
 	RealImages      int     `json:"real_images"` // held out

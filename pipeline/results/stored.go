@@ -162,7 +162,7 @@ func CountOrigins(n, distilled int, public *PublicImages) Origins {
 	return o
 }
 
-// Origins are those of the run's images.
+// Origins counts the run's images by their origin.
 func (r *Report) Origins() Origins {
 	if r.Distilled == nil {
 		return CountOrigins(r.SyntheticImages, 0, r.PublicImages)
@@ -170,7 +170,7 @@ func (r *Report) Origins() Origins {
 	return CountOrigins(r.SyntheticImages, r.Distilled.Images, r.PublicImages)
 }
 
-// Origins are those of the images that were asked for.
+// Origins counts the images that were asked for by their origin.
 func (s *Sampled) Origins() Origins {
 	return CountOrigins(s.Sample.Images, s.Distilled, s.PublicImages)
 }

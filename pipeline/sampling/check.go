@@ -24,7 +24,7 @@ const CheckFile = "check.safetensors"
 // checkExamples is how many inputs a check has.
 const checkExamples = 4
 
-// checkSteps are those of its sampler, DDIM without fresh noise.
+// checkSteps is the number of steps of the check's sampler, DDIM without fresh noise.
 const checkSteps = 10
 
 // writeBaseCheck writes what the base predicts and, where that is latents, the images that it samples

@@ -130,7 +130,7 @@ func (m *sharedModel) savePEFT(folder string) error {
 	return writeCard(folder, adapterCard, &card{Traits: m.base.Thumbnails().Traits, Labels: m.rows(), Run: m, BaseHash: m.base.Hash})
 }
 
-// rows are those of the class embedding that the adapter brings: its classes and "no label".
+// rows returns the number of rows in the adapter's class embedding: its classes and "no label".
 func (m *sharedModel) rows() int { return m.adapter.Spec.Classes + 1 }
 
 func unknownFormat(name string) error {

@@ -36,7 +36,7 @@ type speckles struct{ regions.Schema }
 
 var (
 	speckleKinds = []string{"tumour", `cyst, "≥=2"`, "rare"}
-	// speckleOdds are those of each kind in each class, of 600, 300 and 100 units.
+	// speckleOdds are the probabilities of each kind in each class, of 600, 300 and 100 units.
 	speckleOdds = [][]float64{{0, 0.5, 0.005}, {0.25, 0.5, 0.005}, {0.75, 0.5, 0.005}}
 )
 

@@ -17,7 +17,7 @@ import (
 // It moves the set to a replicated store. The recipe and the files are those of g's chain.
 type Remote func(ctx context.Context, g *sampler.Generator, recipe results.Recipe, files map[string][]byte, set *parts.Images) (kind string, err error)
 
-// JobOptions are those that a cluster's job names.
+// JobOptions returns the options that a cluster's job names.
 func JobOptions(s *config.SampleJob) SampleOptions {
 	return SampleOptions{
 		Images: s.Images, Classes: s.Classes, Proportions: s.Proportions, Counts: s.Counts, Where: s.Where,

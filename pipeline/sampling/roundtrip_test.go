@@ -18,7 +18,7 @@ import (
 	"github.com/dploda/dploda/internal/data/regions"
 )
 
-// drawnMasks are those in a sampled folder, or its filled boxes, in the order of the images.
+// drawnMasks returns the masks in a sampled folder, or its filled boxes, in the order of the images.
 func drawnMasks(t *testing.T, folder string, h, w int) (masks [][]uint8) {
 	files := contents(t, folder)
 	for line := range strings.Lines(files[images.PairsFile]) {

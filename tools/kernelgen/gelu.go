@@ -13,7 +13,7 @@ const (
 
 var signBit = float32(math.Copysign(0, -1))
 
-// tailFactors are those of kernel.normalTail.
+// tailFactors returns the polynomial's coefficients for kernel.normalTail.
 func tailFactors(linear float32) []float32 {
 	factors := geluFactors
 	factors[len(factors)-2] += linear

@@ -205,7 +205,7 @@ func (t *target) simplePlanes() {
 	}})
 }
 
-// expConstants are those of kernel.Exp and of what is made of it.
+// expConstants are the constants of kernel.Exp and of the kernels built on it.
 var expConstants = map[string]float32{
 	"expLow": -86.5, "expHigh": 88, "log2E": math.Log2E, "round": 12582912,
 	"minusLn2High": -0.693359375, "minusLn2Low": 2.12194440e-4,

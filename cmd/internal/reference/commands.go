@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Commands are those that help lists, from cmd down.
+// Commands returns cmd and all commands below it that help lists.
 func Commands(cmd *cobra.Command) []*cobra.Command {
 	all := []*cobra.Command{cmd}
 	for _, sub := range cmd.Commands() {

@@ -16,7 +16,7 @@ type example struct {
 	validate func() error
 }
 
-// valid are those of the texts that are configs of one kind.
+// valid returns an example for each of the texts that parse accepts.
 func valid[S interface{ Validate() error }](texts [][]byte, parse func(string, []byte, config.Lookup) (S, error)) (all []example) {
 	for _, text := range texts {
 		if spec, err := parse("", text, nil); err == nil {

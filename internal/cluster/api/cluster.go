@@ -116,7 +116,7 @@ type Status struct {
 	Away []string `json:"away,omitempty"`
 	// Machines says that the replica that tells was started by 'dploda cluster', whose flags differ.
 	Machines bool `json:"machines,omitempty"`
-	// Reserve is that of the running job; nil if it has none in the ledger.
+	// Reserve is the running job's reserve of charges; nil if it has none in the ledger.
 	Reserve *Reserve `json:"reserve,omitempty"`
 }
 

@@ -32,7 +32,7 @@ type Job struct {
 	Run      string     `json:"run,omitempty"` // in the ledger
 	Stages   []string   `json:"stages"`        // that are done
 	Files    int        `json:"files"`         // durable ones
-	// Checkpoints are those that are durable and named.
+	// Checkpoints lists the checkpoints that are durable and named in the log.
 	Checkpoints []jobs.Checkpoint `json:"checkpoints"`
 	// What it was asked for: see SubmitRequest.
 	ConfigHash jobs.Hash `json:"config_hash,omitzero"`

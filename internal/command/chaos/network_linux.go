@@ -55,7 +55,7 @@ func (m *makers) of(connection string) string {
 	return m.names[connection]
 }
 
-// connections are those of all nodes, from here to there.
+// connections maps each TCP connection, as "LOCAL REMOTE" in /proc/net/tcp, to the node that owns it.
 func (c *cluster) connections() map[string]string {
 	owners := map[string]string{} // by what the system calls a socket
 	for _, n := range c.nodes() {

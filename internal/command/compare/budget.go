@@ -18,7 +18,7 @@ import (
 // This is a forecast: the ledger decides for each cell.
 type Budget struct {
 	Domain string `json:"domain"`
-	// Sum is that of the ε of the cells that the ledger does not know yet.
+	// Sum is the total ε of the cells that the ledger does not know yet.
 	Sum float64 `json:"epsilon_sum"`
 	// Epsilon and Delta are the domain's budget; absent where it is not registered.
 	Epsilon float64 `json:"domain_epsilon,omitempty"`

@@ -14,7 +14,7 @@ type Plan struct {
 	Name string    `json:"name"`
 	Rows []PlanRow `json:"rows"`
 	Left int       `json:"cells_left"`
-	// Hours are those of the cells that are left, on this machine; absent where it was not measured.
+	// Hours is the forecast time of the remaining cells on this machine; absent if it was not measured.
 	Hours float64 `json:"hours,omitempty"`
 	// Budget is absent where the images are public: each cell has its own.
 	Budget *Budget `json:"budget,omitempty"`

@@ -24,7 +24,8 @@ type figure struct {
 	x       func(Row) float64
 }
 
-// figures are those that have something to show. An axis of one value gets none, unless both have one.
+// figures returns the figures that have something to show. An axis with a single value gets no figure, unless both axes
+// have a single value.
 func (r *Results) figures() (all []figure) {
 	methods := distinct(r.Rows, func(r Row) string { return r.Method })
 	epsilons, shares := distinct(r.Rows, func(r Row) float64 { return r.Epsilon }), distinct(r.Rows, func(r Row) float64 { return r.Share })

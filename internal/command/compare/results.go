@@ -251,7 +251,7 @@ func (g *Grid) protocol() (lines []string) {
 	return lines
 }
 
-// files are those of share/, by their names.
+// files returns the contents of the files in share/, by their names.
 func (r *Results) files() (map[string][]byte, error) {
 	content, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {

@@ -56,7 +56,7 @@ func (r *Results) table() table {
 	return t
 }
 
-// row is that of a setting of the grid.
+// row returns the row of one setting of the grid.
 func (r *Results) row(s Setting) *Row {
 	return &r.Rows[slices.IndexFunc(r.Rows, func(r Row) bool { return r.Setting == s })]
 }

@@ -33,7 +33,7 @@ type listedFile struct {
 	Images int    `json:"images"` // more than one for a volume
 	// Digest is dataset.Opened.Digest. Only a config says what a run reads.
 	Digest string `json:"digest,omitempty"`
-	// Labels are those that are known, if there are several.
+	// Labels holds the known labels, if there are several.
 	Labels map[string]string `json:"labels,omitzero"`
 }
 

@@ -339,7 +339,7 @@ type sectionsFacts struct {
 	Label    string         `json:"label"`
 	Hash     string         `json:"sha256"` // verified
 	Sections []sectionFacts `json:"sections"`
-	// Position is that of a coordinator's checkpoint whose parts fit one another.
+	// Position is set for a coordinator's checkpoint whose parts fit one another.
 	Position *positionFacts `json:"position,omitempty"`
 }
 

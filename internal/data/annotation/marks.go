@@ -144,7 +144,7 @@ func sinCos(degrees float32) (sin, cos float64) {
 	return math.Round(sin*(1<<24)) / (1 << 24), math.Round(cos*(1<<24)) / (1 << 24)
 }
 
-// boundsOf are those of a list of x and y.
+// boundsOf returns the bounding box of points that are given as x, y, x, y and so on.
 func boundsOf(p []float32) [4]float32 {
 	box := [4]float32{p[0], p[1], p[0], p[1]}
 	for i, v := range p {

@@ -37,7 +37,7 @@ func rankOfNames(file string) int {
 // NamesKinds reports whether a file is called like one that names the values of annotations.
 func NamesKinds(file string) bool { return rankOfNames(file) >= 0 }
 
-// Names are those of the values of masks, or of numbered categories.
+// Names holds the names of the values in masks, or of numbered categories.
 type Names struct {
 	File      string
 	Values    map[string]string

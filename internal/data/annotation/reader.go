@@ -94,7 +94,7 @@ type Location struct {
 	records []*record // one in each file, if these serve many images
 }
 
-// Categories are those of the objects in its records.
+// Categories returns the category of each object in the location's records.
 func (l Location) Categories() (all []string) {
 	for _, r := range l.records {
 		for _, s := range r.shapes {

@@ -37,7 +37,7 @@ type Place struct {
 	At     string `json:"at,omitempty"`
 }
 
-// Columns are those of a table with a row for each box.
+// Columns names the columns of a table with a row for each box.
 type Columns struct {
 	Image    string   `json:"image"`
 	Kind     string   `json:"kind,omitempty"`

@@ -39,7 +39,7 @@ type Column struct {
 // UnknownWord is how owners write Unknown.
 const UnknownWord = "unknown"
 
-// Columns are those of a table that give attributes.
+// Columns lists the columns of a table that give attributes.
 type Columns []Column
 
 // Schema is nil without columns.

@@ -249,8 +249,7 @@ func readDICOMUpTo(last uint32, content []byte, m *lease) (*dicomFile, error) {
 	return f, nil
 }
 
-// fragments are those of compressed pixels, with the table of frames
-// before them (PS3.5, section A.4).
+// fragments reads the fragments of compressed pixel data, with the table of frames before them (PS3.5, section A.4).
 func (r *dicomReader) fragments() ([][]byte, error) {
 	var parts [][]byte
 	for {

@@ -13,7 +13,7 @@ type Tags struct {
 	Patient, Study, Series, Instance string
 	Frames                           int // 0: it holds no image
 	Number                           int // InstanceNumber
-	// Normal is that of the image's plane, and Depth the image's position along it; zero if unknown.
+	// Normal is the normal vector of the image's plane, and Depth the image's position along it; zero if unknown.
 	Normal   [3]float64
 	Depth    float64
 	Kind     string // one of Kinds

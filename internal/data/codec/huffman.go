@@ -14,7 +14,7 @@ type bitReader struct {
 	empty uint   // how many of them lie behind the end of the data, and are 0
 }
 
-// mostBits are those of the longest code and the largest coefficient behind it.
+// mostBits is the length of the longest code plus that of the largest coefficient behind it.
 const mostBits = 16 + 16
 
 // fill makes at least 56 bits ready.

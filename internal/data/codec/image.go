@@ -25,7 +25,7 @@ type Image struct {
 	Orientation int
 	// Volume is a hash of the whole volume, on the first slice that is read of one, and otherwise nil.
 	Volume *[sha256.Size]byte
-	// Indices are those of each pixel in the file's palette; nil without one.
+	// Indices holds each pixel's index into the file's palette; nil without a palette.
 	Indices []uint8
 	// Uncorrected decodes the file without the handling of a rare feature that it has; nil: it has none.
 	// Ledgers may know the image by those pixels.
@@ -46,7 +46,7 @@ type Grid struct {
 	Axes        uint8 // tells the ways apart in which NIfTI stores a volume; 0 for other files
 }
 
-// Grid is that of a decoded image.
+// Grid returns the size and orientation of a decoded image.
 func (p Image) Grid() Grid {
 	g := Grid{int32(p.H), int32(p.W), int32(max(p.slices, 1)), uint8(max(p.Orientation, p.turned)), p.axes}
 	if p.Orientation >= 5 && p.turned == 0 {
@@ -90,7 +90,7 @@ const (
 	Table                  // a VOI LUT or an unknown function, which are not applied
 )
 
-// PlainLevels are those of files in which a sample is its own value.
+// PlainLevels are the Levels of files in which a stored sample needs no rescaling.
 var PlainLevels = &Levels{Slope: 1}
 
 // Sample is the number that two bytes of Pix stand for.

@@ -46,8 +46,8 @@ func factsOfJPEG(content []byte) jpegFacts {
 	return f
 }
 
-// exifOrientation is that of EXIF data in a PNG or WebP file, which some programs begin as in a
-// JPEG file.
+// exifOrientation returns the orientation in a PNG or WebP file's EXIF data. Some programs begin those with the header
+// that JPEG files have.
 func exifOrientation(data []byte) int {
 	return tiffOrientation(bytes.TrimPrefix(data, []byte("Exif\x00\x00")))
 }

@@ -207,7 +207,7 @@ func (d *scansDecoder) dequantized(i, j int) (b [64]int32) {
 	return b
 }
 
-// image is that of a file of 8 bits.
+// image returns the decoded image of a file of 8 bits.
 func (d *scansDecoder) image() (image.Image, bool) {
 	if d.isRGB() {
 		return nil, false
@@ -222,7 +222,7 @@ func (d *scansDecoder) image() (image.Image, bool) {
 	return m, ok
 }
 
-// raster is that of a grey file of 12 bits.
+// raster returns the samples of a grey file of 12 bits.
 func (d *scansDecoder) raster() *raster {
 	plane := make([]int32, d.w*d.h)
 	for j := range d.blocks[0] {

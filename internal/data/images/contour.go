@@ -53,7 +53,7 @@ func (r *Regions) outlines(a regions.Annotation) (objects [][][]image.Point) {
 	return objects
 }
 
-// KindColour is that of a kind's outlines, for a page.
+// KindColour returns the CSS colour in which a kind of region is outlined.
 func KindColour(kind int) string {
 	c := kindColours[kind]
 	return fmt.Sprintf("#%02x%02x%02x", c.R, c.G, c.B)

@@ -39,7 +39,7 @@ func (m *Metadata) Header() []string {
 	return header
 }
 
-// Types are those of the columns in Arrow.
+// Types returns the Arrow type of each column.
 func (m *Metadata) Types() (types []string) {
 	values := map[string][]string{m.ClassColumn: m.Classes}
 	for _, a := range m.Schema {
@@ -51,7 +51,8 @@ func (m *Metadata) Types() (types []string) {
 	return types
 }
 
-// typeOf is that of a number only if this keeps the text of every value, unlike 01 or 1.10.
+// typeOf returns a column's Arrow type. It is numeric only if that keeps the text of every value, which it would not
+// for 01 or 1.10.
 func typeOf(values []string) string {
 	if len(values) == 2 && slices.Contains([]string{"False True", "false true", "FALSE TRUE"}, slices.Min(values)+" "+slices.Max(values)) {
 		return "bool"
@@ -110,7 +111,7 @@ func (l Layout) Cells(i int) (cells []string) {
 	return cells
 }
 
-// folders are those of the classes. The images of an implicit class need none.
+// folders returns the folder of each class. The images of an implicit class need none.
 func (l Layout) folders() []string {
 	if l.Metadata != nil && l.Metadata.ClassColumn == "" || l.Regions != nil && len(l.Classes) == 1 {
 		return []string{""}

@@ -25,7 +25,7 @@ type Layout struct {
 	C, H, W int
 	Classes []string
 	Label   func(i int) int // class of image i
-	// Probabilities are those of image i's classes; nil where images have labels alone.
+	// Probabilities returns the soft label of image i. It is nil if the images have only hard labels.
 	Probabilities func(i int) []float32
 	// Origin says in a word where image i comes from; nil where that is not stored.
 	Origin func(i int) string
@@ -35,7 +35,7 @@ type Layout struct {
 	Regions *Regions
 }
 
-// LayoutOf is that of a set's files.
+// LayoutOf returns the layout of a set's files.
 func LayoutOf(s Set) Layout {
 	c, h, w := s.Shape()
 	l := Layout{Images: s.Len(), C: c, H: h, W: w, Classes: s.Classes(), Label: s.Label}

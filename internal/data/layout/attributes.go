@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/data/table"
 )
 
-// onlyClass is that of images that nothing divides into classes.
+// onlyClass is the class of images that nothing divides into classes.
 const onlyClass = "images"
 
 // attributeColumn is a declared column in one table.

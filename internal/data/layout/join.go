@@ -24,7 +24,7 @@ type Join struct {
 	Separator string `json:"separator,omitempty"`
 }
 
-// Keys are those of the join, whose own table is the right one.
+// Keys returns the join's key columns. The join's own table is the right one.
 func (j Join) Keys() table.Keys {
 	k := table.Keys{Left: j.To, Right: j.Key, ByName: j.ByName}
 	if len(k.Left) == 0 {

@@ -319,7 +319,7 @@ func OpenTestTable(t datadir.Dir, file string, spec Table) (rows *table.Table, c
 	return rows, spec.Image, err
 }
 
-// Paths are those of some files.
+// Paths returns the paths of some files.
 func Paths(images []datadir.File) []string {
 	all := make([]string, len(images))
 	for i, f := range images {

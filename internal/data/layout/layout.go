@@ -34,7 +34,7 @@ type Layout struct {
 	Ignore []string `json:"ignore,omitempty"`
 	// FollowLinks reads what symbolic links out of the folder lead to.
 	FollowLinks bool `json:"follow_links,omitempty"`
-	// Slices are those that are read of each volume. Without them volumes cannot be used.
+	// Slices says which slices of each volume are read. Without it, volumes cannot be used.
 	Slices codec.Slices `json:"slices,omitzero"`
 	// SkipDICOM are the kinds of DICOM files that are not read, each by its own tags: secondary_capture,
 	// localizer, screen_save, segmentation or non_image. With none, a survey proposes none.

@@ -17,9 +17,8 @@ type Header struct {
 	CPU     string `json:"cpu"`     // the processor's own name
 	Go      string `json:"go"`
 	Level   string `json:"level"` // of the kernels: avx512, avx2, neon, portable
-	// ClockGHz, FMAPerCycle, PeakGFLOPS and TheoryGFLOPS are those of one thread
-	// at the start; the clock and what needs it are 0 where it cannot be
-	// measured.
+	// ClockGHz, FMAPerCycle, PeakGFLOPS and TheoryGFLOPS are measured on one thread at the start; the clock and what
+	// needs it are 0 where it cannot be measured.
 	ClockGHz     float64 `json:"clock_ghz"`
 	FMAPerCycle  float64 `json:"fma_per_cycle"`
 	PeakGFLOPS   float64 `json:"peak_gflops"`

@@ -109,7 +109,7 @@ const (
 	optimizing = "optimizer and average"
 )
 
-// outside are those of them that are not arithmetic.
+// outside lists the parts of a step that are not arithmetic.
 var outside = []string{loading, packing}
 
 // time runs f and adds its time to what.

@@ -66,10 +66,9 @@ type StepRow struct {
 	ImagesPerSecond float64 `json:"images_per_second"`
 	// GFLOPPerImage counts direct convolutions of live pixels.
 	GFLOPPerImage float64 `json:"gflop_per_image"`
-	// EffectiveGFLOPS is that count over time, ExecutedGFLOPS what the chosen
-	// algorithms multiply and add, PeakGFLOPS the peak measured next to the row
-	// on as many threads. Share is executed over peak, where an operation in bfloat16
-	// counts the less, the higher its own peak is.
+	// EffectiveGFLOPS is GFLOPPerImage times the images per second, ExecutedGFLOPS what the chosen algorithms multiply
+	// and add, PeakGFLOPS the peak measured next to the row on as many threads. Share is executed over peak, where an
+	// operation in bfloat16 counts the less, the higher its own peak is.
 	EffectiveGFLOPS float64 `json:"effective_gflops"`
 	ExecutedGFLOPS  float64 `json:"executed_gflops"`
 	PeakGFLOPS      float64 `json:"peak_gflops"`

@@ -18,7 +18,7 @@ import (
 // far below what a kernel does that does not fit the GPU.
 const checkTolerance = 0.05
 
-// checkExamples are those of the self-check, in the first lanes, if there are as many.
+// checkExamples is the number of examples in the self-check, if the device has as many lanes.
 const checkExamples = 4
 
 // Check takes one step of a small network on each GPU, twice, and compares it with the processor's. It then

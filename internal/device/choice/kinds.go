@@ -81,7 +81,7 @@ func Lanes(kind string) (int, error) {
 	return 0, fmt.Errorf("%q is no device type that this version of dploda knows; it knows those of processors, such as %s and cpu-bf16-2, and of GPUs, such as cuda-sm90a-bf16-v2-256", kind, processor.Kind())
 }
 
-// allowed are those of a processor's kinds that the choice leaves, the fastest first.
+// allowed returns the offered processor types that the choice permits, the fastest first.
 func (c Choice) allowed(offered []string) (kinds []string) {
 	for _, family := range []string{integers, bfloat16, "cpu-f32"} {
 		whole := c.name == family || c.name == "" || c.name == "cpu" && family == "cpu-f32"
@@ -113,7 +113,7 @@ func (c Choice) processor(offered []string) (*Device, error) {
 	return &Device{Device: dev, Choice: Choice{name: c.name}, name: kernel.Level(), allowed: kinds}, nil
 }
 
-// Kinds are those that a cluster's worker offers, the fastest first. It offers int16 only if that was
+// Kinds returns the device types that a cluster's worker offers, the fastest first. It offers int16 only if that was
 // chosen, since it is less exact than the others.
 func (d *Device) Kinds() []string {
 	if !slices.Contains(d.allowed, d.Kind()) || isInt16(d.Kind()) {

@@ -35,7 +35,7 @@ const (
 	SIMT Precision = "f32-simt"
 )
 
-// Precisions are those that a GPU computes in, the fastest first.
+// Precisions returns the precisions that a GPU can compute in, the fastest first.
 func Precisions(g driver.GPU) []Precision {
 	switch {
 	case g.Major >= 8:
@@ -129,7 +129,7 @@ func (d *gpu) Fit(examples int) device.Device {
 	return &fitted
 }
 
-// mostStreams are those of a worker: the processor fills one while the GPU computes the other.
+// mostStreams is the most streams of a worker: the processor fills one while the GPU computes the other.
 const mostStreams = 2
 
 func (d *gpu) Streams(threads int) int { return min(threads, mostStreams) }

@@ -22,7 +22,7 @@ type holding struct {
 	frees   []func() error
 }
 
-// holdings are those of all devices, for those of a GPU share its memory.
+// holdings records the memory that all devices hold, since the devices on one GPU share its memory.
 var holdings = struct {
 	sync.Mutex
 	all map[*holding]bool

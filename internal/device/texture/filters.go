@@ -13,7 +13,7 @@ import (
 // KernelSide gives grey and colour filters about as many taps.
 func KernelSide(channels int) int { return map[int]int{1: 5, 3: 3}[channels] }
 
-// FilterDims are those of Filters' weights.
+// FilterDims returns the shape of the weights from Filters.
 func FilterDims(channels int) []int {
 	return []int{Responses, channels, KernelSide(channels), KernelSide(channels)}
 }

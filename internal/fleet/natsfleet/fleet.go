@@ -302,7 +302,7 @@ type Member struct {
 	Stepping bool
 }
 
-// Kinds are those that the worker offers, the best first.
+// Kinds returns the device types that the worker offers, the best first.
 func (m Member) Kinds() []string { return strings.Fields(cmp.Or(m.Offered, m.Kind)) }
 
 // Members are all workers that are there, or tried to be, by name.

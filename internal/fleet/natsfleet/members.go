@@ -206,7 +206,7 @@ func (f *Fleet) sendJob(m *member) {
 	f.tell(m, &wire.Job{Run: f.o.Run, BeatEvery: uint32(f.o.BeatEvery.Milliseconds()), Body: body})
 }
 
-// hellosOf are those among signed messages that a session has said.
+// hellosOf returns the Hellos among a session's messages that are validly signed.
 func (f *Fleet) hellosOf(name, session string, messages []*wire.Signed) (hellos []*wire.Hello) {
 	for _, signed := range messages {
 		m, _, err := seal.CheckSigned(f.identity, certs.Worker, f.place(name, session), signed)

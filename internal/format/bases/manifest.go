@@ -35,8 +35,7 @@ const (
 // ShareFile is an archive of a run's released files. It travels as a base does, alone in its manifest.
 const ShareFile = "share.tar"
 
-// files are those that a base may have, and the most bytes of each. No other name
-// is ever read, sent or written.
+// files lists the files that a base may have, and the most bytes of each. No other name is ever read, sent or written.
 var files = []struct {
 	name     string
 	most     int64

@@ -55,7 +55,7 @@ func noise(y []float64) float64 {
 	return differences[len(differences)/2] / 0.954
 }
 
-// Mean is that of the curve's values.
+// Mean returns the mean of the curve's values.
 func (c Curve) Mean() (sum float64) {
 	for _, y := range c.Y {
 		sum += y

@@ -40,9 +40,9 @@ type Identity struct {
 	Base string `json:"base,omitempty"`
 	// EncoderSettings are the encoder's configuration and pixel statistics; a stored run may lack them.
 	EncoderSettings string `json:"encoder_settings,omitempty"`
-	// Kinds are those of the devices that the run began on, ascending; none in such runs.
+	// Kinds lists the device types that the run began on, ascending. Some stored runs have none.
 	Kinds []string `json:"kinds,omitempty"`
-	// Retaken are those on which a step was computed whose Plan names others.
+	// Retaken lists the device types on which a step was computed although its Plan names others.
 	Retaken []string `json:"retaken,omitempty"`
 	// Contributions is the internal/phase/task.Version that the run was computed with last; 0 in such
 	// runs.
@@ -55,8 +55,8 @@ type Identity struct {
 	// PostProcessOnWorkers says that the workers compute the guide's pilot. Otherwise every coordinator does, on its
 	// processor, since other sites or the coordinators of the release that began the run must find the same bytes.
 	PostProcessOnWorkers bool `json:"post_process_on_workers,omitempty"`
-	// Checks are those that the images had to pass when the run began; the config may name others since.
-	// They are nil for public images, and in a stored run.
+	// Checks lists the checks that the images had to pass when the run began; the config may name others since. They
+	// are nil for public images, and in a stored run.
 	Checks []string `json:"checks,omitzero"`
 }
 

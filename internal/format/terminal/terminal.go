@@ -49,7 +49,7 @@ func Quote(path string) string {
 	return b.String()
 }
 
-// plurals are those that take more than an s.
+// plurals holds the plurals that take more than an s.
 var plurals = map[string]string{"class": "classes", "copy": "copies", "entry": "entries"}
 
 // Count is "1 run" or "2 runs", "1 entry" or "2 entries".

@@ -23,8 +23,8 @@ var windowType = reflect.TypeFor[Window]()
 // maxValue bounds the values of a window: samples have 16 bits and a slope.
 const maxValue = 1 << 30
 
-// Values are those of a window for all images, and ok says whether there are any or the
-// window is each image's own.
+// Values returns the bounds of a fixed window such as 0..4095. For dicom and minmax, where each image has its own
+// window, it returns zeros and true.
 func (w Window) Values() (low, high int, ok bool) {
 	if w == WindowDICOM || w == WindowMinMax {
 		return 0, 0, true
@@ -37,7 +37,7 @@ func (w Window) Values() (low, high int, ok bool) {
 
 var percentiles = regexp.MustCompile(`^(\d{1,2}(?:\.\d\d?)?)%?\.\.(\d{1,3}(?:\.\d\d?)?)%$`)
 
-// Percentiles are those of a window such as 0.5%..99.5%, in hundredths of a percent.
+// Percentiles returns the bounds of a window such as 0.5%..99.5%, in hundredths of a percent.
 func (w Window) Percentiles() (low, high int, ok bool) {
 	m := percentiles.FindStringSubmatch(string(w))
 	if m == nil {

@@ -55,7 +55,7 @@ func grain(p *sheet, style *stream) {
 	})
 }
 
-// cells are those of Voronoi, with dark or light walls.
+// cells draws Voronoi cells, with dark or light walls.
 func cells(p *sheet, style *stream) {
 	scale, wall, wallTone, unlike := style.uniform(2, 6), style.uniform(0.06, 0.25), float64(style.below(2)), style.uniform(0.05, 0.3)
 	turn := polar(scale, p.uniform(0, 1))

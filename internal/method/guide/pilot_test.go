@@ -28,7 +28,7 @@ func variedTextures(t *testing.T, n int) dataset.Dataset {
 	return phasetest.Images(t, square, 3, n, func(class int) []float32 { return variation.Of(textured(class, random), random) })
 }
 
-// differences are those of each class's mean statistics from the mean of all, end to end.
+// differences returns the differences of each class's mean statistics from the mean of all, end to end.
 func differences(t *testing.T, m *model, classes [][][]float32) []float32 {
 	var means []float32
 	for _, images := range classes {

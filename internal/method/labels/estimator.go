@@ -74,7 +74,7 @@ func (e *estimator) countNoise() float32 {
 
 func (e *estimator) countsOf(class int) []float32 { return e.counts[class*(e.width+1):][:e.width+1] }
 
-// sizes are those of the classes. None is empty, since the owner has declared them.
+// sizes returns the estimated size of each class. None is empty, since the owner has declared them.
 func (e *estimator) sizes() (sizes []float32) {
 	for k := range e.Classes {
 		sizes = append(sizes, max(e.countsOf(k)[e.width], e.countNoise()/2, 1e-3))

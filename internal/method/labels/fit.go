@@ -68,7 +68,7 @@ func (m *model) descend(centres, covariance []float32) {
 	}
 }
 
-// gradient is that of the loss in the logits, up to a factor for each class.
+// gradient returns the gradient of the loss with respect to the logits, up to a factor for each class.
 func (m *model) gradient(centres, covariance []float32) []float32 {
 	centred, gradient := make([]float32, len(centres)), make([]float32, len(centres))
 	linalg.WeightedSum(centred, 1, m.probabilities, -1, centres)

@@ -59,7 +59,7 @@ func decode(content []byte) (l link, err error) {
 // meet most of it. minLikelihood keeps their product from underflowing.
 const minProbability, minLikelihood = 1e-9, 1e-250
 
-// likelihoods are those of the known values of where, in each component of a class.
+// likelihoods returns the likelihood of the known values of where, in each component of a class.
 func (m *model) likelihoods(class int, where attributes.Row) []float64 {
 	likelihoods := slices.Repeat([]float64{1}, m.components)
 	for j, value := range where {

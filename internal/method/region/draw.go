@@ -18,13 +18,13 @@ func choose(weights []float32, random *draws.Stream) (i int) {
 	return i
 }
 
-// histograms are those of the numbers of a kind's free and nested objects beside a primary one.
+// histograms returns the histograms of the numbers of a kind's free and nested objects beside a primary one.
 func (m *model) histograms(primary, kind int) (free, within []float32) {
 	both := row(m.others, primary*len(m.Kinds)+kind, 2*bins)
 	return both[:bins], both[bins:]
 }
 
-// chance is that of an object of a kind, given the primary kind or none.
+// chance returns the probability of an object of a kind, given the primary kind or none.
 func (m *model) chance(primary, kind int) float32 {
 	switch primary {
 	case kind:

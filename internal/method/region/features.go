@@ -102,7 +102,7 @@ func (m *model) filtered(g *statistics.Graph) (tokens []device.Value) {
 	return tokens
 }
 
-// layerTokens are those of the encoder's map.
+// layerTokens returns the patch tokens of each layer in the encoder's map.
 func (m *model) layerTokens(net *vit.Network) (tokens []device.Value) {
 	for _, layer := range m.maps[0].layers {
 		tokens = append(tokens, net.PatchTokens(layer))

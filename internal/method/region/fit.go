@@ -42,7 +42,7 @@ func (f *fit) broadcast() phase.Fields {
 	return phase.Fields{&f.step, &f.totals.Radius, f.primaries, f.effects.Means, f.effects.Basis, f.means, f.deviations, f.layouts.centre, f.layouts.axes, f.features}
 }
 
-// stage is that of the next step, or else the last.
+// stage returns the stage of the next step or, after the end, of the last step.
 func (f *fit) stage() stage { return f.steps[min(int(f.step), len(f.steps)-1)].stage }
 
 func (f *fit) estimator() clipped.Means {

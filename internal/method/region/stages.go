@@ -45,7 +45,7 @@ func (s settings) schedule() (steps []step) {
 	return steps
 }
 
-// sumLayout is that of a stage's sum.
+// sumLayout returns the number of groups in a stage's sum, and their width.
 func (m *model) sumLayout(s stage) (groups, width int) {
 	kinds := len(m.Kinds)
 	switch s {

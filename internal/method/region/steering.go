@@ -23,7 +23,7 @@ type steering struct {
 	Push      float32 `json:"push"`
 	Sharpness float32 `json:"sharpness"` // of the discriminant that tells a token's side
 	Memory    float32 `json:"memory"`    // the decay of a cohort's means from step to step
-	// MaxNoise is that of the guide's means, in deviations of a statistic, beyond which they steer less.
+	// MaxNoise is the noise in the guide's means, in deviations of a statistic, beyond which they steer less.
 	MaxNoise float32 `json:"max_noise"`
 }
 

@@ -73,7 +73,7 @@ func (t *regionTask) objectsOf(image int) []object {
 	})
 }
 
-// selected are those of a unit's images that the next step reads.
+// selected returns the images of a unit that the next step reads.
 func (t *regionTask) selected(images []uint32) []uint32 {
 	if t.coins.Of(images) >= t.fit.fraction {
 		return nil

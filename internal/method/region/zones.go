@@ -67,7 +67,7 @@ func (f featureMap) cover(a regions.Annotation, kinds []int, box []float32) cove
 	return c
 }
 
-// weights are those of the tokens in each zone, for the i-th of the image's kinds. They are at most about 1.
+// weights returns the weights of the tokens in each zone, for the i-th of the image's kinds. They are at most about 1.
 func (c coverage) weights(i int) (w [zones][]float32) {
 	own := c.kinds[i]
 	w = [zones][]float32{slices.Clone(c.all), slices.Clone(own[0]), slices.Clone(own[0]), linalg.Scaled(4, own[1]), linalg.Scaled(4, own[2])}

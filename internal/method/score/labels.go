@@ -10,7 +10,8 @@ import (
 // labelsFile keeps the attributes' rows for the report.
 const labelsFile = "private/score-labels.json"
 
-// labelsNorm is that of the attributes' histograms, which follow the class's counts of norm 1. Source: just below √3, so that both have a norm of 2.
+// labelsNorm is the norm of the attributes' histograms, which follow the class's counts of norm 1. Source: just below
+// √3, so that both have a norm of 2.
 const labelsNorm = 1.732
 
 // unitsForALabel is how many must have its rarer value for an AUC of 0.9 to show nine times in ten, if the rarest

@@ -187,7 +187,7 @@ func (u *users) permissions(p certs.Peer) (*server.Permissions, error) {
 	return nil, fmt.Errorf("%s %s has nothing to do on the message bus", p.Role, p.Name)
 }
 
-// subjectsOf are those that a worker may use. A sampling-only one has no ring and hears no broadcast.
+// subjectsOf returns the subjects that a worker may use. A sampling-only worker has no ring and hears no broadcast.
 func subjectsOf(worker certs.Peer, run string) (publishes, subscribes []string) {
 	s, name := wire.Subjects{Run: run}, worker.Name
 	if worker.SamplingOnly {

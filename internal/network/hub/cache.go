@@ -162,7 +162,7 @@ func (s snapshot) weightsHash(name string) (string, error) {
 	return hex.EncodeToString(h.Sum(nil)), err
 }
 
-// sha256 is that of a file that the snapshot has.
+// sha256 returns the hash of a file that the snapshot has.
 func (s snapshot) sha256(name string) (string, error) {
 	if blob, _ := os.Readlink(s.file(name)); len(filepath.Base(blob)) == 2*sha256.Size {
 		return filepath.Base(blob), nil

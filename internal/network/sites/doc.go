@@ -15,7 +15,7 @@ package sites
 
 import "context"
 
-// Version is that of invitations, agreements and masks. The messages have their own.
+// Version is the version of invitations, agreements and masks. The messages have their own.
 const Version = 1
 
 // A Message is what a Machine wants published.

@@ -15,9 +15,8 @@ const Tanh Network = "tanh-cnn"
 // lossOutput is each example's loss in the list of a Direct.
 const lossOutput = "loss"
 
-// tanhLayers are those before the last: two convolutions and a dense layer of 32, each with
-// group normalisation and tanh. For 28x28 grey images and 10 classes the network has 26,170
-// parameters.
+// tanhLayers builds the layers before the last: two convolutions and a dense layer of 32, each with group normalisation
+// and tanh. For 28x28 grey images and 10 classes the network has 26,170 parameters.
 func tanhLayers(b *device.Builder, x device.Value) device.Value {
 	const groups, mostSide = 4, 5 // of what the dense layer spans, which has most parameters
 	convolve := func(name string, x device.Value, out, rows, columns int, c device.Conv) device.Value {

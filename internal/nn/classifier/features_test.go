@@ -15,7 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/format/safetensors"
 )
 
-// savedFeatures are those of a classifier of bars, with its file.
+// savedFeatures returns a classifier of bars, and the file of its features.
 func savedFeatures(t testing.TB) (*Classifier, []byte) {
 	t.Helper()
 	c := quick(2)

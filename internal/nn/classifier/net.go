@@ -39,7 +39,7 @@ func Default(shape device.Shape) Network {
 	return CNN
 }
 
-// Networks are those that Train trains.
+// Networks lists the networks that Train can train.
 var Networks = []Network{CNN, ContrastCNN, WRN}
 
 // Describe is the network in words.

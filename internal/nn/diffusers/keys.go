@@ -15,7 +15,7 @@ import (
 // A Reader takes the value of one key of a config.json. Its error follows the words "KEY is VALUE; ".
 type Reader func(value json.RawMessage) error
 
-// Keys are those that a network's config.json may have.
+// Keys maps each key that a network's config.json may have to its reader.
 type Keys map[string]Reader
 
 // averageKeys are what diffusers' EMAModel adds to the config of a network that holds a

@@ -93,7 +93,7 @@ func (n *Network) Cut(stages int) (*Network, error) {
 	return &cut, cut.check()
 }
 
-// Edges is that network for grey images, which are scaled to a side.
+// Edges returns a network of fixed wavelet filters for grey images, which are scaled to a side.
 func Edges(side int) (*Network, error) {
 	const taps = waveletSide * waveletSide
 	filters := make([]float32, taps)

@@ -30,7 +30,7 @@ const (
 // DefaultSide is the side to which images are scaled, in pixels.
 const DefaultSide = 96
 
-// normEps is that of every batch normalisation in PyTorch and timm.
+// normEps is the epsilon of every batch normalisation in PyTorch and timm.
 const normEps = 1e-5
 
 // hubConfig is what timm's config.json says, today in pretrained_cfg and formerly beside

@@ -19,8 +19,8 @@ type resNet struct {
 	bottleneck bool
 }
 
-// resNets are those whose layers are the paper's, with the stride of a bottleneck in its
-// 3x3 convolution. Their widths are those of their weights.
+// resNets lists the ResNets that have the paper's layers, with the stride of a bottleneck in its 3x3 convolution. Their
+// widths are read from their weights.
 var resNets = map[string]resNet{
 	"resnet18":         {[4]int{2, 2, 2, 2}, false},
 	"resnet34":         {[4]int{3, 4, 6, 3}, false},

@@ -133,7 +133,7 @@ func (n *Network) Prepare(dev device.Device, threads int) (*Prepared, error) {
 	return &Prepared{n, runner}, err
 }
 
-// Pooled is that of [Network].
+// Pooled is like [Network.Pooled], on the prepared network.
 func (r *Prepared) Pooled(ctx context.Context, images Images, ids []int, each func(i int, features []float64) error) error {
 	return r.unchecked(ctx, images, ids, func(i int, features []float64) error {
 		if slices.ContainsFunc(features, func(v float64) bool { return math.IsNaN(v) || math.IsInf(v, 0) }) {

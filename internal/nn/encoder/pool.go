@@ -40,7 +40,7 @@ func (n *Network) cells() int {
 	return cells
 }
 
-// means are those of each channel's cells, row by row.
+// means returns the mean of each cell of each channel, row by row.
 func means(maps []float32, s device.Shape, cells int) []float64 {
 	features, high, wide := make([]float64, s.C*cells*cells), s.H/cells, s.W/cells
 	for row := range s.C * s.H {

@@ -8,8 +8,8 @@ import (
 	"github.com/dploda/dploda/internal/device/numeric/resample"
 )
 
-// patchWeights are those of the embedding for the tokens of [device.Builder.Patches]. A grey image
-// stands for three equal colours.
+// patchWeights returns the embedding's weights for the tokens of [device.Builder.Patches]. A grey image stands for
+// three equal colours.
 func (m *Model) patchWeights(channels int) []float32 {
 	in, padded := m.embedding.in(), device.PatchWidth(channels, m.Patch)
 	w := make([]float32, m.Width*padded)
@@ -56,8 +56,8 @@ func bicubic(dst, square []float32, side, rows, cols int) {
 	}
 }
 
-// cubicTaps are those of output i of n, by Keys' kernel with a = -3/4. The border repeats. Every
-// product is converted, so that no compiler fuses it.
+// cubicTaps returns the source pixels and weights of output i of n, by Keys' kernel with a = -3/4. The border repeats.
+// Every product is converted, so that no compiler fuses it.
 func cubicTaps(i, side, n int) (at [4]int, weights [4]float64) {
 	const a = -0.75
 	centre := float64((2*i+1)*side-n) / float64(2*n)

@@ -96,7 +96,7 @@ func (n *Network) Features(image device.Value, layers []int) (device.Value, erro
 	return features, nil
 }
 
-// PatchTokens are those that the last call of Features computed for a layer, after the layer norm.
+// PatchTokens returns the patch tokens that the last call of Features computed for a layer, after the layer norm.
 func (n *Network) PatchTokens(layer int) device.Value {
 	tokens, leading := n.b.Shape(n.normed[layer]).C/n.model.Width, len(n.model.leading)/n.model.Width
 	selection := make([]float32, (tokens-leading)*tokens)

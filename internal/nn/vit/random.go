@@ -24,7 +24,7 @@ func Random(seed int) *Model {
 	return m
 }
 
-// RandomFiles are those of the folder from which Load reads the model of [Random].
+// RandomFiles returns the files of a folder from which Load reads the model of [Random].
 func RandomFiles(seed int) map[string][]byte {
 	const width, patch = 32, 14
 	var tensors []safetensors.Tensor

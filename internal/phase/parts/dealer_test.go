@@ -131,8 +131,8 @@ func samplingTime(t *testing.T, fleet []machine, change func(map[string]machine)
 	return w.now.Sub(time.Time{}).Seconds()
 }
 
-// trainingTime is that of a classifier's rounds, whose replicas are spread evenly over as many pieces as
-// there are workers.
+// trainingTime returns the time of a classifier's rounds, whose replicas are spread evenly over as many pieces as there
+// are workers.
 func trainingTime(fleet []machine) float64 {
 	const rounds, replicas, images = 300, 4, 256
 	w, open := newWorld(fleet), 0

@@ -33,15 +33,15 @@ type Job struct {
 	TestAdded []int `json:"test_added,omitempty"`
 	// NoImages says that no step is taken: the workers sample and evaluate, and read no private image.
 	NoImages bool `json:"no_images,omitempty"`
-	// Mechanisms are those that were admitted: what workers clip to is not found again from
-	// the config, by another processor's arithmetic.
+	// Mechanisms are the mechanisms that the ledger admitted. Workers must not derive them from the config again, since
+	// another processor may round differently.
 	Mechanisms []plan.Mechanism `json:"mechanisms,omitempty"`
 	// Contributions is the coordinator's internal/phase/task.Version.
 	Contributions int `json:"contributions,omitempty"`
 	// Trained says that a run on latents has taken its private steps: none need be computed.
 	Trained bool `json:"trained,omitempty"`
-	// Kind is that of the device to compute on. The worker fills it in, from how it was taken in:
-	// one description serves all kinds. Empty is the process's device.
+	// Kind is the device type to compute on; empty means the process's device. The worker fills it in with the type for
+	// which it was accepted, so that one description serves all types.
 	Kind string `json:"kind,omitempty"`
 	// Released, in place of config and data, describes work on released files alone.
 	Released json.RawMessage `json:"released,omitempty"`

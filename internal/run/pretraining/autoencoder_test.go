@@ -73,7 +73,7 @@ func latentBase(t *testing.T, spec *config.PretrainSpec, opts Options, obs watch
 	return b
 }
 
-// meanGreyPSNR is that of an autoencoder which gives each image's mean grey.
+// meanGreyPSNR returns the PSNR of an autoencoder which gives each image's mean grey.
 func meanGreyPSNR(t *testing.T, spec *config.PretrainSpec) float64 {
 	data, _, err := Open(spec, "")
 	if err != nil {

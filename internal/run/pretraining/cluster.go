@@ -33,7 +33,7 @@ type pretrainIdentity struct {
 	Fingerprint []byte `json:"fingerprint"` // of the images as they are trained on; see sameImages
 }
 
-// identity is that of a training on these images, but for the kind.
+// identity returns the identity of a training on these images, without its device type.
 func (p *pretrainer) identity(key []byte) pretrainIdentity {
 	return pretrainIdentity{Start: p.base.Traits.StartHash, DataKey: key, Fingerprint: numbered(key, p.data)}
 }

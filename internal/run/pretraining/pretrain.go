@@ -283,7 +283,7 @@ func (g given) untrained(spec *config.PretrainSpec, data dataset.Dataset, d *dra
 	return base, nil
 }
 
-// newPretrainer is that of a config which needs nothing from elsewhere.
+// newPretrainer returns the pretrainer of a config that needs nothing from elsewhere.
 func newPretrainer(spec *config.PretrainSpec, data dataset.Dataset) (*pretrainer, error) {
 	return given{start: spec.Start, dev: choice.Current()}.pretrainer(context.Background(), spec, data)
 }

@@ -165,7 +165,7 @@ func (m mode) subject(t *testing.T, audit *subject) *subject {
 	return s
 }
 
-// modes are those in which the specimen's method is tried.
+// modes returns the modes in which the specimen's method is tried.
 func (s *subject) modes() []mode { return slices.Concat(modes, ownModes[s.name]) }
 
 // eachMode runs a subtest for what init writes, and for every registered method, as the audit has it and in every mode.

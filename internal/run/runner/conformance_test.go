@@ -116,7 +116,7 @@ func (s *subject) populate(t *testing.T, grouped bool) (units population) {
 	return units
 }
 
-// tasks are those of a new worker that has these units.
+// tasks returns the tasks of a new worker that has these units.
 func (s *subject) tasks(t *testing.T, units population, dev device.Device, threads int) []worker.Task {
 	var pixels []uint8
 	var labels []uint16

@@ -38,7 +38,7 @@ import (
 	"github.com/dploda/dploda/pipeline/sampling"
 )
 
-// largeSide is that of images which only a latent base takes, and classifiers through their stem.
+// largeSide is the side of images which only a latent base takes, and classifiers through their stem.
 const largeSide = 72
 
 // latentBase is a folder with random weights; scale multiplies those of its autoencoder.

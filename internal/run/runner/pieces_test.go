@@ -108,7 +108,7 @@ func TestWorkersGetProbabilities(t *testing.T) {
 	}
 }
 
-// samplingTask is that of a worker of the run.
+// samplingTask returns the sampling task of one of the run's workers.
 func samplingTask(t *testing.T, r *prepared) interface {
 	worker.Task
 	worker.Doer

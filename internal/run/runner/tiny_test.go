@@ -208,7 +208,7 @@ func jobOf(r *prepared) ([]byte, error) {
 	return json.Marshal(job)
 }
 
-// tasksOf are those of a worker in the run's process.
+// tasksOf returns the tasks of a worker in the run's process.
 func tasksOf(r *prepared) (map[string]worker.Task, error) {
 	return (&tasks.Factory{Plan: r.Plan, Data: r.data, Device: r.dev, Threads: 1}).Tasks()
 }

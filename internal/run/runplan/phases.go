@@ -24,7 +24,8 @@ func (r *Plan) Releases() iter.Seq2[phase.Phase, plan.Mechanism] {
 	}
 }
 
-// Learners are those of the phases on the held-out units, or of all others, in their initial state.
+// Learners returns mechanisms with their learners in the initial state: of the phases on the held-out units if heldOut
+// is true, and else of all other phases.
 func (r *Plan) Learners(heldOut bool, c phase.Coordinator) (mechanisms []plan.Mechanism, _ []phase.Learner, _ error) {
 	for p, m := range r.Releases() {
 		if p.About().HeldOut() == heldOut {

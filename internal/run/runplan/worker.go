@@ -27,7 +27,7 @@ func Threads(w config.Workers) int {
 	return max(1, runtime.NumCPU()/w.Count)
 }
 
-// workerDevice is that of the first worker on this machine.
+// workerDevice returns the device of the first worker on this machine.
 func workerDevice(w config.Workers) device.Device { return choice.Process().Part(0, w.Count).Device }
 
 // Streams is how many micro-batches a worker of this process's device computes at once.

@@ -22,7 +22,7 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// Mechanism is that of the run.
+// Mechanism returns the mechanism of the test's run.
 func Mechanism(t testing.TB) plan.Mechanism {
 	t.Helper()
 	m, err := plan.New(plan.Spec{Phase: Phase, SampleRate: 0.05, Nominal: 1000, NoiseMultiplier: 1.5, ClipNorm: 0.5, Dim: 7, Steps: 3, Reserve: 2})

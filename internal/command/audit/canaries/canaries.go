@@ -38,7 +38,7 @@ func (c Collection) UnitSize() int {
 	return 1
 }
 
-// Images are those of the first units, one unit after the other.
+// Images returns the images of the first units, one unit after the other.
 func (c Collection) Images(units int) (dataset.Dataset, error) {
 	shapes, err := dataset.Transform{Resize: [2]int{c.Side, c.Side}}.Apply(drawn.Shapes(1, units*c.UnitSize()))
 	if err != nil {

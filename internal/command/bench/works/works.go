@@ -42,7 +42,7 @@ type benchNet struct {
 	benchSettings
 }
 
-// benchSettings are those of fine-tuning and sampling. tools/bench_torch.py has them, too.
+// benchSettings are the settings of fine-tuning and sampling. tools/bench_torch.py has them, too.
 type benchSettings struct {
 	rank, copies int
 	sampleSteps  int // of DPM-Solver++(2M), without guidance

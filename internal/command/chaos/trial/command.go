@@ -17,8 +17,8 @@ import (
 // stopTime is from SIGTERM to SIGKILL.
 const stopTime = 10 * time.Second
 
-// Environment is that of a site's commands. It keeps the user's own overrides, cluster and
-// ledgers out, and the sites off a GPU, which they could not share.
+// Environment returns the environment of a site's commands. It keeps the user's own overrides, cluster and ledgers out,
+// and the sites off a GPU, which they could not share.
 func (t *Trial) Environment(s Site) []string {
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
 		return strings.HasPrefix(v, "DPLODA_") && !strings.HasPrefix(v, "DPLODA_CPU")

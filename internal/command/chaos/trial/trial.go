@@ -47,7 +47,7 @@ type Trial struct {
 	Say     func(line string)    // is told each command and what is worth seeing of it, from any goroutine
 }
 
-// Path is that of a site's file.
+// Path returns the path of a file in a site's folder.
 func (t *Trial) Path(s Site, parts ...string) string {
 	return filepath.Join(t.Folder, s.Name, filepath.Join(parts...))
 }

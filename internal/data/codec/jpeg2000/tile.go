@@ -108,7 +108,7 @@ func bandArea(area image.Rectangle, level int, orientation image.Point) image.Re
 	return image.Rect(ceilShift(r.Min.X, level), ceilShift(r.Min.Y, level), ceilShift(r.Max.X, level), ceilShift(r.Max.Y, level))
 }
 
-// subbands are those that a resolution adds.
+// subbands returns the subbands that a resolution adds.
 func (c *component) subbands(resolution int) ([]subband, error) {
 	bands, first := []subband{{level: c.levels}}, 0
 	if resolution > 0 {

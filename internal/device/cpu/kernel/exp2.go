@@ -6,7 +6,7 @@ import "math"
 // and the factor log₂e goes into one that the exponent has anyway. Rounding that costs a relative
 // error of 1e-7 for each unit of the exponent, as any rounding of an argument does.
 
-// exp2Factors are those of a polynomial within 1e-7 of 2^f for |f| <= 1/2, the highest first.
+// exp2Factors are the coefficients of a polynomial within 1e-7 of 2^f for |f| <= 1/2, the highest first.
 var exp2Factors = [...]float32{0.0013264727, 0.009671513, 0.055507336, 0.24022242, 0.693147, 1}
 
 const (

@@ -5,8 +5,8 @@ import "math"
 // For n = -|x|, Φ(n) is e^(-n²/2) times a smooth function, and gelu'(n) = Φ(n) + n·φ(n) is the same
 // with n/√(2π) added to that function. Symmetry gives both at x.
 
-// geluFactors are those of a polynomial for that function, the highest first. With it gelu and its
-// slope are within 2.2e-6.
+// geluFactors are the coefficients of a polynomial for that function, the highest first. With it gelu and its slope are
+// within 2.2e-6.
 var geluFactors = [...]float32{3.0036396e-05, 0.000518993021, 0.00393318713, 0.0176834674, 0.0546515539, 0.128942582, 0.248944934, 0.398836223, 0.499998274}
 
 const (

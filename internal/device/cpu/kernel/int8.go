@@ -21,7 +21,7 @@ const (
 	// Int8Tokens are multiplied together.
 	Int8Tokens = 3
 	int8Rows   = 8 // of a tile
-	// int8Norm is that of a half of the inputs, and bounds two adjacent weights. So VPMADDUBSW cannot saturate.
+	// int8Norm is the norm of a half of the inputs, and bounds two adjacent weights. So VPMADDUBSW cannot saturate.
 	int8Norm = 127
 	// The head of a tile's chain has three words for each row: the sums of its halves as int16 begin with the
 	// first, its sum as int32 with the second, and the third is its step size.

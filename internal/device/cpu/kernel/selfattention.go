@@ -12,7 +12,7 @@ type SelfAttention struct {
 	copied, rows, lines, results, gradients []int32
 }
 
-// mostQueries are those of a block.
+// mostQueries is the number of queries in a full block.
 const mostQueries = 72
 
 // NewSelfAttention describes one for heads of so many features.

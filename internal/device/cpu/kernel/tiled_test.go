@@ -97,7 +97,7 @@ func (c convCase) tiledError(t *testing.T, seed uint64) float64 {
 	return c.rmsError(t, seed, func(t *testing.T, dst, x buffer, w, bias []float32) { c.tiled(t, dst, x, w, bias, false) })
 }
 
-// rmsError is that of an algorithm, relative to the sum in float64.
+// rmsError returns an algorithm's root mean square error, relative to the sum in float64.
 func (c convCase) rmsError(t *testing.T, seed uint64, run func(t *testing.T, dst, x buffer, w, bias []float32)) float64 {
 	dst, x, w, bias, _, _ := c.build(seed, normal)
 	before := slices.Clone(dst.data)

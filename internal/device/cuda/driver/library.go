@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// places are those of the driver's library: where the linker looks, and where
-// Windows' Linux, containers and NixOS have it.
+// places are the paths at which the driver's library is tried: where the linker looks, and where WSL, containers and
+// NixOS have it.
 var places = []string{"libcuda.so.1", "/usr/lib/wsl/lib/libcuda.so.1", "/usr/local/nvidia/lib64/libcuda.so.1", "/run/opengl-driver/lib/libcuda.so.1"}
 
 // Open loads the driver's library and starts it. Without a path it looks in the
@@ -67,8 +67,7 @@ const noDevice = 100 // CUDA_ERROR_NO_DEVICE
 // result is a CUresult.
 type result int32
 
-// functions are those of libcuda, whose names have "cu" before them, with the
-// signatures that they have in cuda.h.
+// functions holds the functions of libcuda, without the prefix "cu", with the signatures that they have in cuda.h.
 type functions struct {
 	GetErrorName   func(code result, name **byte) result
 	GetErrorString func(code result, text **byte) result

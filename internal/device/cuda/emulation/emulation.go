@@ -40,8 +40,8 @@ func built(t testing.TB, kernels string, link ...string) string {
 	return path
 }
 
-// folder is that of this file, found from the tested package's: under -trimpath the binary does
-// not know it.
+// folder returns the folder of this file. It searches from the tested package's folder, since under -trimpath the
+// binary does not know the path.
 func folder() string {
 	root := testedPackage
 	for root != filepath.Dir(root) {

@@ -71,7 +71,7 @@ func doingNothing(f reflect.Type) reflect.Value {
 	return reflect.MakeFunc(f, func([]reflect.Value) []reflect.Value { return zeros })
 }
 
-// memory is that of an H200, and always free.
+// memory is the size of an H200's memory. All of it is always free.
 const memory = 140 << 30
 
 func (m Machine) gpus() (all []driver.GPU, _ error) {

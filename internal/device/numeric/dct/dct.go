@@ -52,7 +52,7 @@ func MixChannels(x []float32, channels int, weight func(i, j int) float32) []flo
 	return mixed
 }
 
-// Transform is that along channels, rows and columns. Goroutines may share it.
+// Transform is the DCT along channels, rows and columns. Goroutines may share it.
 type Transform struct {
 	channels         int
 	colours          []float32 // the Matrix of the channels

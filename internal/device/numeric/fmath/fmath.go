@@ -86,7 +86,7 @@ func reduce(x float64) (r float64, quadrant int) {
 	return ((x - float64(k*hi)) - float64(k*mid)) - float64(k*lo), int(k)
 }
 
-// sine is that of r + quadrant·pi/2.
+// sine returns sin(r + quadrant·pi/2).
 func sine(r float64, quadrant int) float64 {
 	switch quadrant & 3 {
 	case 0:

@@ -135,7 +135,8 @@ func gains(signal float32, spectrum []float32) []float32 {
 	return g
 }
 
-// likeliestVariances are those of each row in its first column, if all rows had the same before they were divided by their noises.
+// likeliestVariances returns the likeliest variance of each row in its first column, if all rows had the same before
+// they were divided by their noises.
 func likeliestVariances(rows [][]float32, spectrum, noises []float32) (best []float32) {
 	const lowest, highest = 0x1p-7, 0x1p40
 	least, relative := float32(0), make([]float32, len(rows))

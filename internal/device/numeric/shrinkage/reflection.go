@@ -87,7 +87,7 @@ func (s Structure) split(x []float32) (parts [][]float32) {
 	return append(parts, even)
 }
 
-// variances are those of white noise in each part: the diagonals of their projections.
+// variances returns the variances of white noise in each part: the diagonals of their projections.
 func (s Structure) variances() (parts [][]float32) {
 	n := s.Ends[len(s.Ends)-1]
 	group, even := []Reflection{Identity(n)}, slices.Repeat([]float32{1}, n)

@@ -7,7 +7,7 @@ import (
 	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
-// scales are those that a column may have: the prior is a scale mixture of Gaussians.
+// scales are the scales that a column may have: the prior is a scale mixture of Gaussians.
 var scales = [...]float32{1.0 / 256, 1.0 / 64, 1.0 / 16, 1.0 / 4, 1, 4, 16, 64, 256}
 
 // byScale holds a value for each scale and column.

@@ -17,8 +17,8 @@ func Of[T Element](data []T, dims ...int) *tensor.Dense {
 	return tensor.New(tensor.WithShape(dims...), tensor.WithBacking(data))
 }
 
-// Values are those of a tensor in row-major order: its own slice where they lie in it like this,
-// and a copy of a transposed or sliced one.
+// Values returns a tensor's values in row-major order. That is the tensor's own slice, or a copy if the tensor is
+// transposed or sliced.
 func Values[T Element](t *tensor.Dense) ([]T, error) {
 	data, ok := t.Data().([]T)
 	if !ok {

@@ -27,7 +27,7 @@ type place struct {
 // The clipping radii at which the means of AddDetections and of AddFinding begin.
 const DetectionRadius, Radius = 2, 1
 
-// placeWeight is that of a finding's place beside its token. Source: trials on brain MRI.
+// placeWeight is the weight of a finding's place beside its token. Source: trials on brain MRI.
 const placeWeight = 0.5
 
 // NewSearch has blank detectors.

@@ -40,7 +40,7 @@ func Leading(channels int) int { return channels + 1 + pose.Size }
 // All is the number of features that lose nothing.
 func All(s device.Shape) int { return Leading(s.C) + s.Len() - s.C }
 
-// Frequency is that of a term of a plane's DCT, where Nyquist's is 1.
+// Frequency returns the frequency of term i of a plane's DCT, where the Nyquist frequency is 1.
 func Frequency(i, rows, columns int) float32 {
 	u, v := float32(i/columns%rows)/float32(rows), float32(i%columns)/float32(columns)
 	return linalg.Sqrt(float32(u*u) + float32(v*v))
@@ -130,7 +130,7 @@ func (t *Transform) outlines(coefficients []float32) []float32 {
 	return t.thumbnail.Apply(t.idct.InPlace(luma))
 }
 
-// coefficients are those of features before their pose is applied.
+// coefficients returns the DCT coefficients that features stand for, before their pose is applied.
 func (t *Transform) coefficients(features []float32) (_ []float32, contrast float32) {
 	coefficients, first := make([]float32, t.Len()), Leading(t.C)
 	contrast = linalg.Exp(min(features[t.C]/t.Weights[t.C], 0))

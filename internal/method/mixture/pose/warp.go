@@ -20,7 +20,7 @@ func (a Affine) Inverse() Affine {
 	}
 }
 
-// Coordinate is that of the centre of pixel i of n.
+// Coordinate returns the centre of pixel i of n, on an axis from -1 to 1.
 func Coordinate(i, n int) float32 { return float32(float32(2*i+1-n) / float32(n)) }
 
 // WarpTo writes planes of h x w in which each point has the value at the point that a maps it to, by

@@ -8,8 +8,8 @@ import (
 // A Profile says how an image changes across an outline.
 type Profile [ProfileTerms]float32
 
-// depths are those of the rings along which a profile is measured. The outline lies between lastInside and the next.
-// Source: trials on the sets of tools/pairs.py.
+// depths are the depths of the rings along which a profile is measured. The outline lies between lastInside and the
+// next. Source: trials on the sets of tools/pairs.py.
 var depths = [rings]float32{0.2, 0.55, 0.88, 1.12, 1.4}
 
 // The terms of a Profile. Source: trials on the sets of tools/pairs.py.

@@ -57,7 +57,7 @@ type Motif struct {
 	Images    float64   // their released number
 }
 
-// Motifs are those of each class's clusters that stand clear of the noise, the largest first.
+// Motifs returns the motifs of each class's clusters that stand clear of the noise, the largest first.
 func (c *Clusters) Motifs() [][]Motif {
 	means, excess := c.denoised()
 	motifs := make([][]Motif, c.Classes)

@@ -72,7 +72,7 @@ func (s spec) findingClasses() int {
 	return 0
 }
 
-// newEffects are those on a code, and then on the components' shares.
+// newEffects returns a model of the attributes' effects on a code, followed by their effects on the components' shares.
 func (s spec) newEffects() *effects.Model {
 	return effects.New(s.Attributes, s.Classes, s.codeLen()+s.Components)
 }

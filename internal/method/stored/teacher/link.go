@@ -79,7 +79,7 @@ func (l *Link) Labels(g *sampler.Generator) (sampler.LabelFunc, error) {
 	}, err
 }
 
-// features are those of the images from index first on. The base has those of public images.
+// features returns the features of the images from index first on. For public images it takes them from the base.
 func (l *Link) features(ctx context.Context, g *sampler.Generator, mapper *encoder.Mapper, first int, pixels []uint8) ([][]float32, error) {
 	shape := g.Base.Codec().Image
 	features := make([][]float32, len(pixels)/shape.Len())

@@ -56,9 +56,9 @@ func (t *Teacher) input(features []float32) []float32 {
 	return append(x, constant)
 }
 
-// Probabilities are those of an image's classes if all that the teacher knows are equally
-// frequent; nil if it knows none, or if the features are no numbers. A temperature above 1 flattens
-// them, so that they tell a student of the unlikely classes too (Hinton et al. 2015).
+// Probabilities returns an image's probability of each class, assuming that all classes which the teacher knows are
+// equally frequent; nil if it knows none, or if the features are no numbers. A temperature above 1 flattens them, so
+// that they tell a student of the unlikely classes too (Hinton et al. 2015).
 func (t *Teacher) Probabilities(features []float32, temperature float64) []float32 {
 	x := t.input(features)
 	const faintest = -60 // of a score below the best one; fmath.Exp has a range

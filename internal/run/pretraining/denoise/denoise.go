@@ -124,7 +124,7 @@ func squaredError(estimate, truth []float32, pixels bool) (sum float64) {
 	return sum / float64(len(truth))
 }
 
-// psnr is that of the mean of squared errors, on a range of 2.
+// psnr returns the PSNR for the mean of some squared errors, on a range of 2.
 func psnr(errors []float64) float64 {
 	var sum float64
 	for _, e := range errors {

@@ -152,7 +152,7 @@ func (v View) Left() string {
 	return fmt.Sprintf("%d s", seconds)
 }
 
-// Loss is that of a pre-training, which has no curve here.
+// Loss formats the current loss of a pre-training, which has no curve on the page.
 func (v View) Loss() string { return fmt.Sprintf("%.3f", *v.Run.Progress.Loss) }
 
 // Now is what is under way, in a few words.
@@ -162,7 +162,7 @@ func percent(share float64) string {
 	return fmt.Sprintf("%.1f", 100*math.Min(math.Max(cmp.Or(share, 0), 0), 1))
 }
 
-// curves are those of a run, as far as there are any.
+// curves draws the curves that a run has.
 func curves(r *Run) (list []template.HTML, err error) {
 	step, phaseStep := func(p Point) float64 { return p.Step }, func(p Point) float64 { return p.PhaseStep }
 	of := func(x func(Point) float64, value func(Point) *float64) (c charts.Curve) {

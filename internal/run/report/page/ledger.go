@@ -23,8 +23,8 @@ type known[T any] struct {
 	value T
 }
 
-// Domains are those that somebody registered. (Runs on images declared public and runs in test
-// mode have one of their own each.)
+// Domains returns the domains that somebody registered. (Runs on images declared public and runs in test mode have one
+// of their own each.)
 func (l *Ledger) Domains(view ledger.View) (list []Domain, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

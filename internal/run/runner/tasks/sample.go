@@ -46,7 +46,7 @@ type samplingFrom struct {
 	Trial   bool              `json:"trial,omitempty"`
 }
 
-// SamplingOptions are those of a cluster's sampling job, as in sampler.Generator.
+// SamplingOptions are the options of a cluster's sampling job, as in sampler.Generator.
 type SamplingOptions struct {
 	Settings   config.Sample  `json:"settings"`
 	Turn       []int          `json:"turn"`

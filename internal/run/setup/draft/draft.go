@@ -290,7 +290,7 @@ func (d *draft) decide(ctx context.Context) error {
 	return err
 }
 
-// plan is that of the config as it stands.
+// plan resolves the config as it stands.
 func (d *draft) plan() (*runplan.Plan, error) {
 	spec, err := d.parse()
 	if err != nil {

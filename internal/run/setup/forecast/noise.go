@@ -25,7 +25,7 @@ type Noise struct {
 	Step float64 `json:"step"` // σ√d/B
 	// Momentum is Step after the optimizer's first moment: times √((1−β₁)/(1+β₁)).
 	Momentum float64 `json:"momentum"`
-	// Run is that of the sum of all T steps: Step/√T.
+	// Run is the same figure for all T steps together: Step/√T.
 	Run float64 `json:"run"`
 	// Least is the least that Run can be with this ε, N and d, that of one step on
 	// all N: no choice of batch and steps helps beyond it.

@@ -159,7 +159,7 @@ func rateOf(ctx context.Context, step *device.Workload, threads int, atLeast tim
 	return r, err
 }
 
-// workRate is that of a phase's work on one thread and one GPU.
+// workRate measures the rate of a phase's work on one thread and one GPU.
 func (r benchmark) workRate(ctx context.Context, w phase.Work, atLeast time.Duration) (rate, error) {
 	step, err := w.Step(ctx, r.PublicWorker(r.data, device.Cards(r.dev)[0], 1))
 	if err != nil {
@@ -202,8 +202,8 @@ func (r benchmark) classifierRate(ctx context.Context, network string, atLeast t
 	return rateOf(ctx, step, c.Threads, atLeast)
 }
 
-// autoencoderRates are those of all cores, of which a large autoencoder may leave some idle: one
-// thread is measured.
+// autoencoderRates returns the rates on all cores, from a measurement of one thread. A large autoencoder may leave some
+// cores idle.
 func (r benchmark) autoencoderRates(ctx context.Context, atLeast time.Duration) (encode, decode rate, err error) {
 	a, image, n := r.Base.Autoencoder, r.Base.Codec().Image, r.dev.Lanes()
 	encoder, err := a.Encoder(r.dev, runtime.NumCPU(), image)

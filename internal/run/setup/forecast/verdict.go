@@ -129,7 +129,7 @@ const MinPerClass = 100
 // ConsiderDirect is for whoever is about to make images.
 const ConsiderDirect = "If a classifier is all you need, you can train it directly, in a fraction of the time (docs/evaluation.md#the-direct-classifier). Start with direct.kind: guide. On blood cells at ε 10, its accuracy is 97.3 %, against 87.3 % for direct.kind: cnn."
 
-// classSignal is that of the phase which decides what the images show; 0 where DP-SGD does.
+// classSignal returns the ClassSignal of the phase that decides what the images show, or 0 if DP-SGD decides that.
 func classSignal(r *runplan.Plan) (signal float64) {
 	for _, p := range r.Phases {
 		signal = max(signal, p.Forecast().ClassSignal)

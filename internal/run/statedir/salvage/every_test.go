@@ -50,7 +50,7 @@ func (l *total) UnmarshalState(b []byte) error {
 	return err
 }
 
-// options are those of a run on public images.
+// options returns the options of a run on public images.
 func options(dir string, run byte, every int, phases ...plan.Mechanism) coordinator.Options {
 	return coordinator.Options{
 		StateDir: dir, Arithmetic: "test", Fleet: coordinator.Only(&zeroes{events: make(chan fleet.Event, 10)}), CheckpointEvery: every,

@@ -12,7 +12,7 @@ import "slices"
 // A Cut is a tile's side: so many Pixels of the result, by some of so many Points.
 type Cut struct{ Points, Pixels int }
 
-// Cuts are those that have programs.
+// Cuts lists the cuts that have programs.
 var Cuts = [...]Cut{{8, 6}, {8, 5}, {8, 4}, {6, 4}, {6, 3}}
 
 // MostPoints is the largest number of positions of a cut.
