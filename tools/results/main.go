@@ -4,7 +4,7 @@
 //	go run -C tools ./results
 //
 // A comment `<!-- suite FORM: ROW ROW … -->` is followed by a table of those records of tools/suite.py,
-// and `<!-- pairs: ROW ROW … -->` and `<!-- sites[ short]: ROW ROW … -->` by one of those of tools/pairs.py and tools/sites.py.
+// and `<!-- pairs: ROW ROW … -->` and `<!-- sites: ROW ROW … -->` by one of those of tools/pairs.py and tools/sites.py.
 //
 // A link whose text is a percentage, and whose target is a report, gets that report's accuracy. A JSON
 // pointer names another figure than the classifier's: report.json#/real_accuracy.

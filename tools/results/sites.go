@@ -9,17 +9,13 @@ import (
 	"strings"
 )
 
-var sitesTable = regexp.MustCompile(`<!-- sites( short)?: ([\w -]+) -->\n\n(?:\|.*\n)*`)
+var sitesTable = regexp.MustCompile(`<!-- sites: ([\w -]+) -->\n\n(?:\|.*\n)*`)
 
 // fillSites writes the table of the records of tools/sites.py anew.
 func fillSites(root fs.FS, text []byte) (_ []byte, failed error) {
 	return sitesTable.ReplaceAllFunc(text, func(old []byte) []byte {
-		parts := sitesTable.FindStringSubmatch(string(old))
-		short, names, head := parts[1], parts[2], "| at ε = 3 | cnn | probe | distance |\n|---|---|---|---|"
-		if short != "" {
-			head = "| at ε = 3 | accuracy |\n|---|---|"
-		}
-		out := fmt.Appendf(nil, "<!-- sites%s: %s -->\n\n%s\n", short, names, head)
+		names := sitesTable.FindStringSubmatch(string(old))[1]
+		out := fmt.Appendf(nil, "<!-- sites: %s -->\n\n| at ε = 3 | cnn | probe | distance |\n|---|---|---|---|\n", names)
 		for name := range strings.FieldsSeq(names) {
 			var r struct {
 				Title string
@@ -31,9 +27,6 @@ func fillSites(root fs.FS, text []byte) (_ []byte, failed error) {
 				continue
 			}
 			cells := []string{meanAndRange(r.Runs, cnn), meanAndRange(r.Runs, probe), meanAndRange(r.Runs, distance)}
-			if short != "" {
-				cells = strings.Fields(cells[0])[:1]
-			}
 			out = fmt.Appendf(out, "| %s | %s |\n", r.Title, strings.Join(cells, " | "))
 		}
 		return out
