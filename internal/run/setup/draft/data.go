@@ -31,6 +31,7 @@ type dataValues struct {
 	Grouped      bool   // by Units, or as the slices of volumes
 	ReadOff      string // the keys that follow from the images
 	SkipChecks   []string
+	CopiesOnce   bool
 	Manifest     string
 	UnitFallback string
 	Attributes   []attributes.Column
@@ -41,8 +42,11 @@ func (d *draft) dataValues() dataValues {
 	if d.found.Attributes == nil { // which speak for themselves
 		reading = d.found.Lines()
 	}
-	return dataValues{Layout: d.found.Layout, Attributes: d.found.Attributes, Reading: reading, Units: d.grouping, Grouped: d.grouped(), ReadOff: d.readOff(), SkipChecks: d.skippedChecks(), Manifest: d.manifest, UnitFallback: d.UnitFallback}
+	return dataValues{Layout: d.found.Layout, Attributes: d.found.Attributes, Reading: reading, Units: d.grouping, Grouped: d.grouped(), ReadOff: d.readOff(), SkipChecks: d.skippedChecks(), Manifest: d.manifest, UnitFallback: d.UnitFallback, CopiesOnce: d.countsCopiesOnce()}
 }
+
+// countsCopiesOnce is false for an owner who overrules the check copies, and so wants every file read.
+func (d *draft) countsCopiesOnce() bool { return !d.Public && !d.skips(config.CheckCopies) }
 
 func (d *draft) grouped() bool { return d.grouping != dataset.Grouping{} || d.found.Slices.Count > 0 }
 
@@ -196,7 +200,7 @@ func (d *draft) unitName() string {
 func (d *draft) problems() (all problem.Notes) {
 	for _, p := range d.found.Problems() {
 		// What the draft has settled is no problem any more.
-		if problem.MixedSizes.In(p) || problem.MixedColours.In(p) || problem.Copies.In(p) && !d.Public && !d.grouped() ||
+		if problem.MixedSizes.In(p) || problem.MixedColours.In(p) || problem.Copies.In(p) && d.countsCopiesOnce() && !d.grouped() ||
 			d.transform.Upright && problem.Lying.In(p) || d.transform.Window != "" && problem.Deep.In(p) || d.transform.Background != "" && problem.Transparent.In(p) {
 			continue
 		}

@@ -68,6 +68,11 @@ func TestCopiesNeedNoDecision(t *testing.T) {
 			t.Errorf("with %d copies the score is %+v:\n%s", want.test, d.Spec.Score, d.Owner())
 		}
 	}
+	overruled := o
+	overruled.SkipChecks = "copies"
+	if d, err := New(t.Context(), dir, overruled); err != nil || d.Spec.Data.Copies != "" {
+		t.Errorf("whoever skips the check should get every file: %v", err)
+	}
 	write("test", 0, 40)
 	refuses(t, dir, o, "a few images decide whether that is too many")
 }
