@@ -57,7 +57,7 @@ VARIANTS = {
         ),
         adapter=dict(rank=3, alpha=1.5, nonlinearity="relu", targets=("conv", "attention", "time"), rows=6),
     ),
-    "levels": dict(  # three levels, no attention in the middle, its own time width
+    "levels": dict(  # three levels, no attention in the middle, its own time width, a learned variance
         config=dict(
             sample_size=(8, 4), in_channels=1, out_channels=2, block_out_channels=(4, 4, 6), layers_per_block=1,
             down_block_types=("DownBlock2D", "AttnDownBlock2D", "DownBlock2D"),
@@ -65,6 +65,14 @@ VARIANTS = {
             norm_num_groups=2, attention_head_dim=2, add_attention=False, time_embedding_dim=12,
         ),
         adapter=dict(rank=1, alpha=1, nonlinearity="identity", targets=("attention",), rows=0),
+    ),
+    "adm": dict(  # scale and shift, residual blocks that resample, and a learned variance
+        config=dict(
+            sample_size=4, in_channels=2, out_channels=4, block_out_channels=(4, 6), layers_per_block=1,
+            down_block_types=("ResnetDownsampleBlock2D", "DownBlock2D"), up_block_types=("AttnUpBlock2D", "UpBlock2D"),
+            upsample_type="resnet", resnet_time_scale_shift="scale_shift", norm_num_groups=2, attention_head_dim=2, num_class_embeds=3,
+        ),
+        adapter=dict(rank=1, alpha=2, nonlinearity="silu", targets=("conv", "time"), rows=3),
     ),
 }
 
@@ -93,14 +101,14 @@ def make_batch(config, seed):
     return dict(
         sample=randn(BATCH, config["in_channels"], h, w),
         timestep=torch.tensor([3, 250, 999]),
-        target=randn(BATCH, config["out_channels"], h, w),
+        target=randn(BATCH, min(config["in_channels"], config["out_channels"]), h, w),
         weight=torch.tensor([1.0, 0.5, 2.0], dtype=torch.float64),
     )
 
 
 def predict(model, batch, label):
     kwargs = {} if label is None else {"class_labels": label}
-    return model(batch["sample"], batch["timestep"], return_dict=False, **kwargs)[0]
+    return model(batch["sample"], batch["timestep"], return_dict=False, **kwargs)[0][:, : batch["target"].shape[1]]  # without a variance
 
 
 def losses(prediction, batch):

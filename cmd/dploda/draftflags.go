@@ -52,7 +52,7 @@ func (f *draftFlags) registerMethod(cmd *cobra.Command) {
 	flags.Float64Var(&f.Hours, "hours", 0, "how long the run should take on this machine. Less than the default needs gives fewer steps and images, or no encoder; more gives more images and, without the encoder, the base hf:google/ddpm-cifar10-32 unless --base names another")
 	flags.StringVar(&f.Encoder, "encoder", "", "the pre-trained DINOv2 that steers the images: a folder, hf:OWNER/NAME, or none (guide.encoder; default: hf:facebook/dinov2-small, a download of 88 MB, for colour images from 28 pixels and grey ones from 48)")
 	flags.IntVar(&f.Gradients, "gradients", 0, "how many per-example gradients fine-tuning may take, at least 5000, in the place of --hours; downloads hf:google/ddpm-cifar10-32 unless --base names another")
-	flags.StringVar(&f.Method, "method", "", "loda writes DP-LoDA as published: adapters alone, which draw from pure noise, with no download (default: DP-LoDA with the mixture and the guide)")
+	flags.StringVar(&f.Method, "method", "", "loda writes DP-LoDA as published: adapters alone, which draw from pure noise, with no download; direct writes a classifier, and no images (default: DP-LoDA with the mixture and the guide)")
 	flags.IntVar(&f.Size, "size", 0, "longer side of the synthetic images, at most 256 pixels (default: that of the real ones, up to 128)")
 	flags.StringVar(&f.Channels, "channels", "", "declare the synthetic images grey or rgb (default: read off the images)")
 	flags.Func("resize", "declare the `HEIGHTxWIDTH` into which images are scaled, in the place of --size (data.transform.resize)", func(size string) error {

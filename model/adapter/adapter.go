@@ -54,9 +54,13 @@ func Start(base *denoiser.Base, s Spec, d *draws.Draws) (*Adapter, error) {
 	return a, nil
 }
 
-// KeepClasses starts the classes' embeddings from the base's, whose classes are the adapter's.
-func (a *Adapter) KeepClasses(base *denoiser.Base) {
-	copy(a.Tensor(classWeight), base.Tensor(classWeight))
+// StartClasses starts each class that rows has from that row of the base's class embedding.
+func (a *Adapter) StartClasses(base *denoiser.Base, rows map[int]int) {
+	table := a.Tensor(classWeight)
+	width := len(table) / (a.Spec.Classes + 1)
+	for class, row := range rows {
+		copy(table[class*width:][:width], base.Tensor(classWeight)[row*width:])
+	}
 }
 
 // repeatLastRow sets every row of dst to the last row of table.

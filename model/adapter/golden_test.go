@@ -25,6 +25,7 @@ var cases = []struct {
 	{"ddpm", adapter.Spec{Kind: adapter.LoRA, Rank: 2, Alpha: 2, Targets: []string{"conv", "attention"}, Classes: 2}},
 	{"prototype", adapter.Spec{Kind: adapter.LoDA, Rank: 3, Alpha: 1.5, Nonlinearity: "relu", Targets: []string{"all"}, Classes: 5}},
 	{"levels", adapter.Spec{Kind: adapter.LoRA, Rank: 1, Alpha: 1, Targets: []string{"attention"}}},
+	{"adm", adapter.Spec{Kind: adapter.LoDA, Rank: 1, Alpha: 2, Nonlinearity: adapter.SiLU, Targets: []string{"conv", "time"}, Classes: 2}},
 }
 
 func load(t testing.TB, variant string) (*denoiser.Base, unettest.Golden) {

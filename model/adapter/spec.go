@@ -58,7 +58,7 @@ type Spec struct {
 	Alpha        float64 // LoDA, LoRA: B's output is scaled by Alpha/Rank
 	Nonlinearity string  // LoDA: identity, silu or relu; LoRA: identity or empty
 
-	// Targets are presets or module names of the base's library with * for any
+	// Targets are presets or module names, of diffusers or the base's own library, with * for any
 	// characters, such as "up_blocks.*.conv1"; one with a leading ! excludes.
 	Targets []string
 
@@ -158,8 +158,9 @@ func matches(target string, m denoiser.Module) bool {
 	case TargetAll:
 		return true
 	}
-	ok, _ := path.Match(target, m.Name) // validated; names hold no slash, so * spans dots
-	return ok
+	byName, _ := path.Match(target, m.Name) // validated; names hold no slash, so * spans dots
+	byPlace, _ := path.Match(target, m.Place)
+	return byName || byPlace
 }
 
 // adaptable says whether an adapter can be attached to a module.

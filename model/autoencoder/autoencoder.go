@@ -1,6 +1,6 @@
 // Package autoencoder takes images to the latents on which a latent diffusion model works
 // (Rombach et al. 2022, arXiv 2112.10752), and back. It computes diffusers' AutoencoderKL,
-// AutoencoderTiny and VQModel from the folders that diffusers saves, and says how a small
+// AutoencoderTiny and VQModel from the folders that diffusers saves, and MONAI's AutoencoderKL, and says how a small
 // AutoencoderTiny is trained.
 //
 // A latent is a function of one image, the autoencoder and the kind of device: it has the same

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/nn/diffusers"
 )
 
 // Class is an architecture, by its name in diffusers.
@@ -18,9 +19,10 @@ type Class string
 
 // The architectures.
 const (
-	KL   Class = "AutoencoderKL"   // Rombach et al. 2022; the latent is the posterior's mean
-	VQ   Class = "VQModel"         // the same with a codebook, which the decoder applies
-	Tiny Class = "AutoencoderTiny" // convolutions and ReLU alone
+	KL    Class = "AutoencoderKL"      // Rombach et al. 2022; the latent is the posterior's mean
+	VQ    Class = "VQModel"            // the same with a codebook, which the decoder applies
+	Tiny  Class = "AutoencoderTiny"    // convolutions and ReLU alone
+	MONAI Class = "MonaiAutoencoderKL" // MONAI's AutoencoderKL, whose blocks differ from diffusers'
 )
 
 // Config is what an autoencoder's config.json says of its computation.
@@ -31,7 +33,7 @@ type Config struct {
 	// A diffusion model sees (latent - Shift) · Scaling.
 	Scaling, Shift float64
 
-	// Of KL and VQ.
+	// Of KL and VQ; Channels and Groups also of MONAI.
 	Channels                 []int // of each level, from the finest
 	LayersPerBlock, Groups   int
 	Attention                bool // in the middle
@@ -41,10 +43,15 @@ type Config struct {
 	// Of Tiny, in the order in which the levels are computed.
 	EncoderChannels, DecoderChannels []int
 	EncoderBlocks, DecoderBlocks     []int
+
+	monai monaiConfig
 }
 
-// defaults are diffusers' for the keys that config.json leaves out.
+// defaults are the library's for the keys that config.json leaves out.
 func defaults(class Class) Config {
+	if class == MONAI {
+		return Config{Class: MONAI, ImageChannels: 1, LatentChannels: 3, Scaling: 1, Groups: 32, monai: monaiConfig{encoderMiddle: true, decoderMiddle: true, includeFC: true, eps: 1e-6}}
+	}
 	if class == Tiny {
 		return Config{
 			Class: Tiny, ImageChannels: 3, LatentChannels: 4, Scaling: 1,
@@ -65,6 +72,10 @@ func defaults(class Class) Config {
 // fields are the keys of the config's class that a field holds.
 func (c *Config) fields() map[string]any {
 	keys := map[string]any{"in_channels": &c.ImageChannels, "latent_channels": &c.LatentChannels, "scaling_factor": &c.Scaling}
+	if c.Class == MONAI {
+		maps.Copy(keys, c.monaiFields())
+		return keys
+	}
 	if c.Class == Tiny {
 		keys["encoder_block_out_channels"], keys["num_encoder_blocks"] = &c.EncoderChannels, &c.EncoderBlocks
 		keys["decoder_block_out_channels"], keys["num_decoder_blocks"] = &c.DecoderChannels, &c.DecoderBlocks
@@ -85,6 +96,9 @@ func (c *Config) fields() map[string]any {
 
 // implied are the keys of which dploda supports one value, given the fields.
 func (c *Config) implied() map[string]any {
+	if c.Class == MONAI {
+		return map[string]any{"out_channels": c.ImageChannels, "spatial_dims": 2, "use_convtranspose": false}
+	}
 	if c.Class == Tiny {
 		return map[string]any{"out_channels": c.ImageChannels, "act_fn": "relu", "upsample_fn": "nearest", "upsampling_scaling_factor": 2}
 	}
@@ -112,8 +126,8 @@ func ParseConfig(content []byte) (Config, error) {
 		return Config{}, errors.New("it is not a JSON object")
 	}
 	var class Class
-	if json.Unmarshal(keys["_class_name"], &class) != nil || !slices.Contains([]Class{KL, VQ, Tiny}, class) {
-		return Config{}, fmt.Errorf("_class_name is %.80q; dploda takes the autoencoders %s, %s and %s", class, KL, Tiny, VQ)
+	if json.Unmarshal(keys["_class_name"], &class) != nil || !slices.Contains([]Class{KL, VQ, Tiny, MONAI}, class) {
+		return Config{}, fmt.Errorf("_class_name is %.80q; dploda takes the autoencoders %s, %s and %s, and MONAI's AutoencoderKL", class, KL, Tiny, VQ)
 	}
 	c := defaults(class)
 	fields := c.fields()
@@ -182,18 +196,21 @@ func (c Config) Validate() error {
 	case !(c.Scaling >= 1e-6 && c.Scaling <= 1e6 && math.Abs(c.Shift) <= 1e6):
 		return fmt.Errorf("scaling_factor is %g and shift_factor %g; dploda supports 1e-6 to 1e6, and a shift of at most 1e6", c.Scaling, c.Shift)
 	}
-	if err := within("latent_channels", 1, maxLatentChannels, c.LatentChannels); err != nil {
+	if err := diffusers.Within("latent_channels", 1, maxLatentChannels, c.LatentChannels); err != nil {
 		return err
+	}
+	if c.Class == MONAI {
+		return c.checkMONAI()
 	}
 	if c.Class == Tiny {
 		return errors.Join(c.checkTiny("encoder", c.EncoderChannels, c.EncoderBlocks), c.checkTiny("decoder", c.DecoderChannels, c.DecoderBlocks))
 	}
 	err := errors.Join(
-		within("the length of block_out_channels", 1, maxLevels, len(c.Channels)), within("block_out_channels", 1, maxChannels, c.Channels...),
-		within("layers_per_block", 1, maxLayers, c.LayersPerBlock), within("norm_num_groups", 1, maxChannels, c.Groups),
+		diffusers.Within("the length of block_out_channels", 1, maxLevels, len(c.Channels)), diffusers.Within("block_out_channels", 1, maxChannels, c.Channels...),
+		diffusers.Within("layers_per_block", 1, maxLayers, c.LayersPerBlock), diffusers.Within("norm_num_groups", 1, maxChannels, c.Groups),
 	)
 	if c.Class == VQ {
-		err = errors.Join(err, within("num_vq_embeddings", 1, maxCodes, c.Codes), within("vq_embed_dim", 1, maxLatentChannels, c.CodeChannels))
+		err = errors.Join(err, diffusers.Within("num_vq_embeddings", 1, maxCodes, c.Codes), diffusers.Within("vq_embed_dim", 1, maxLatentChannels, c.CodeChannels))
 	}
 	if err == nil && slices.ContainsFunc(c.Channels, func(n int) bool { return n%c.Groups != 0 }) {
 		return fmt.Errorf("norm_num_groups is %d, which does not divide all of block_out_channels", c.Groups)
@@ -209,20 +226,22 @@ func (c Config) checkTiny(half string, channels, blocks []int) error {
 	case len(slices.Compact(slices.Clone(channels))) > 1:
 		return fmt.Errorf("%s is %v; all levels of an %s have as many channels", channelsKey, channels, Tiny)
 	}
-	return errors.Join(within("the length of "+blocksKey, 1, maxLevels, len(blocks)), within(channelsKey, 1, maxChannels, channels...), within(blocksKey, 0, maxLayers, blocks...))
-}
-
-func within(key string, least, most int, values ...int) error {
-	for _, v := range values {
-		if v < least || v > most {
-			return fmt.Errorf("%s has %d; dploda supports %d to %d", key, v, least, most)
-		}
-	}
-	return nil
+	return errors.Join(diffusers.Within("the length of "+blocksKey, 1, maxLevels, len(blocks)), diffusers.Within(channelsKey, 1, maxChannels, channels...), diffusers.Within(blocksKey, 0, maxLayers, blocks...))
 }
 
 // Factor is how many pixels of a side become one latent.
 func (c Config) Factor() int { return 1 << (max(len(c.Channels), len(c.EncoderBlocks)) - 1) }
+
+// attends reports whether there is attention, and how many values along a side one latent is at its finest level.
+func (c Config) attends() (finest int, ok bool) {
+	if i := slices.Index(c.monai.attends, true); i >= 0 {
+		return c.Factor() >> i, true
+	}
+	return 1, c.Attention || c.monai.encoderMiddle || c.monai.decoderMiddle
+}
+
+// unitRange reports whether the network's images go from 0 to 1, not from -1 to 1.
+func (c Config) unitRange() bool { return c.Class == Tiny || c.monai.unitRange }
 
 // channels returns the number of channels of the latents that a diffusion model sees.
 func (c Config) channels() int {

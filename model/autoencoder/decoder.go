@@ -56,7 +56,7 @@ func (d *Decoder) decode(ctx context.Context, latents [][]float32, done func(i i
 			quantize(z, d.codebook, d.in.channels)
 		}
 	}, func(i int, image []float32) {
-		if d.config.Class == Tiny {
+		if d.config.unitRange() {
 			for k, v := range image {
 				image[k] = float32(2*v) - 1
 			}

@@ -58,9 +58,9 @@ func (e *Encoder) Encode(ctx context.Context, images Images, ids []int) ([][]flo
 	return latents, eg.Wait()
 }
 
-// levels fills dst with pixels in the network's own range: [-1, 1], for Tiny [0, 1].
+// levels fills dst with pixels in the network's own range.
 func (c Config) levels(dst []float32, pixels []uint8) {
-	if c.Class != Tiny {
+	if !c.unitRange() {
 		diffusion.Levels(dst, pixels)
 		return
 	}

@@ -8,8 +8,8 @@ import (
 )
 
 // Images with a longer side than tileSide pixels are computed in overlapping tiles, so that
-// memory does not grow with them. Where there is attention, a tile has at most attendedSide latents
-// a side, for its memory grows with the fourth power of that. Both are part of a latent's bits.
+// memory does not grow with them. Where there is attention, a tile has at most attendedSide values
+// a side there, for its memory grows with the fourth power of that. Both are part of a latent's bits.
 const (
 	tileSide     = 256
 	attendedSide = 64
@@ -93,16 +93,16 @@ const mostMemory = 4 << 30
 
 func (a *Autoencoder) newHalf(dev device.Device, threads int, latent device.Shape, in, out end, build func(graph, device.Value) device.Value) (*half, error) {
 	most := tileSide / a.Config.Factor()
-	if a.Config.Attention {
-		most = min(most, attendedSide)
+	if finest, ok := a.Config.attends(); ok {
+		most = min(most, max(attendedSide/finest, 1))
 	}
 	h := &half{rows: newAxis(latent.H, most), columns: newAxis(latent.W, most), in: in, out: out, lanes: dev.Lanes()}
 	h.down, h.across = h.rows.weights(out.scale), h.columns.weights(out.scale)
-	g := graph{b: device.NewBuilder(), c: a.Config}
-	y := build(g, g.b.Input(tileInput, h.tile(in)))
-	g.b.Output(tileOutput, y)
-	h.produced = g.b.Shape(y).Len()
-	list, err := g.b.Forward()
+	g := newGraph(a.Config)
+	y := build(g, g.B.Input(tileInput, h.tile(in)))
+	g.B.Output(tileOutput, y)
+	h.produced = g.B.Shape(y).Len()
+	list, err := g.B.Forward()
 	if err != nil {
 		return nil, err
 	}

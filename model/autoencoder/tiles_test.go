@@ -34,10 +34,10 @@ func TestTilesCoverEverySide(t *testing.T) {
 
 // inOnePiece computes half an autoencoder without tiles.
 func inOnePiece(t *testing.T, a *Autoencoder, shape device.Shape, input []float32, build func(graph, device.Value) device.Value) []float32 {
-	g := graph{b: device.NewBuilder(), c: a.Config}
-	y := build(g, g.b.Input(tileInput, shape))
-	g.b.Output(tileOutput, y)
-	list, err := g.b.Forward()
+	g := newGraph(a.Config)
+	y := build(g, g.B.Input(tileInput, shape))
+	g.B.Output(tileOutput, y)
+	list, err := g.B.Forward()
 	must(t, err)
 	exe, err := choice.Current().Compile(list)
 	must(t, err)
@@ -46,7 +46,7 @@ func inOnePiece(t *testing.T, a *Autoencoder, shape device.Shape, input []float3
 	must(t, err)
 	must(t, s.SetInput(tileInput, 0, input))
 	must(t, s.Run())
-	out := make([]float32, g.b.Shape(y).Len())
+	out := make([]float32, g.B.Shape(y).Len())
 	must(t, s.Output(tileOutput, 0, out))
 	return out
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // Small is the AutoencoderTiny that dploda trains, for a factor that is a power of two from 2 on.
@@ -72,8 +73,9 @@ func NewTraining(c Config, side, batch int) (t *Training, err error) {
 	if t.latent, err = c.Latent(t.Crop); err != nil {
 		return nil, err
 	}
-	b := device.NewBuilder()
-	g, crop := graph{b: b, c: c, trainable: true}, b.Input(cropInput, t.Crop)
+	g := newGraph(c)
+	g.Options.Trainable = func(denoiser.Module) bool { return true }
+	b, crop := g.B, g.B.Input(cropInput, t.Crop)
 	z := g.encode(crop)
 	e := b.Add(g.decode(b.Add(z, b.Input(noiseInput, t.latent))), b.Scale(crop, -1))
 	number := device.Shape{C: 1, H: 1, W: 1}

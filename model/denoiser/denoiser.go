@@ -43,7 +43,15 @@ type Layout struct {
 	SideMultiple   int    // divides every height and width that the network can take
 	ClassRows      int    // of its own class embedding; 0: it has none
 	Levels         []int  // the channels of each resolution, from the finest
+	Variance       bool   // in its own library it also predicts a variance, in as many channels again
+	UnitRange      bool   // the images that it learnt from go from 0 to 1, not from -1 to 1
 }
+
+// The libraries of networks.
+const (
+	Diffusers = "diffusers"
+	MONAI     = "monai"
+)
 
 // The names of a network's inputs in its op list.
 const (

@@ -23,6 +23,24 @@ type Codec struct {
 	Factor int          // 1: as it is
 	// Replicate gives a grey image to a colour network in three equal channels, and takes their mean back.
 	Replicate bool
+	// UnitRange is for a network that has learnt from images of 0 to 1: the grid then has that range.
+	UnitRange bool
+}
+
+// Scale is the grid's range over the source's.
+func (c Codec) Scale() float64 {
+	if c.UnitRange {
+		return 0.5
+	}
+	return 1
+}
+
+// NoiseGain is the noise in the grid that leaves a noise of 1 in the image. That of three equal channels averages out.
+func (c Codec) NoiseGain() float64 {
+	if c.Replicate {
+		return math.Sqrt(3) * c.Scale()
+	}
+	return c.Scale()
 }
 
 // Source is the shape of what is cut into blocks: the latent's, if there is one, else the image's.
@@ -100,6 +118,11 @@ func (c Codec) Shuffle(dst, src []float32) {
 			source[x*factor] = v
 		}
 	})
+	if c.UnitRange {
+		for i, v := range dst[:c.Source().Len()] {
+			dst[i] = float32(2*v) - 1
+		}
+	}
 }
 
 // Unshuffle fills dst in the grid's order from src, the source in CHW order.
@@ -114,6 +137,11 @@ func (c Codec) Unshuffle(dst, src []float32) {
 			row[x] = source[x*factor]
 		}
 	})
+	if c.UnitRange {
+		for i, v := range dst[:c.Source().Len()] {
+			dst[i] = (v + 1) / 2
+		}
+	}
 }
 
 // Levels fills dst with the bytes of pixels mapped to [-1, 1].

@@ -305,6 +305,7 @@ func (b *Base) Codec() diffusion.Codec {
 		c.Latent, _ = b.Autoencoder.Config.Latent(c.Image) // UseAutoencoder has seen to it
 	} else if b.Base != nil {
 		c.Replicate = c.Image.C == 1 && !b.PrototypeChannel() && b.Layout().OutChannels == 3*c.Factor*c.Factor
+		c.UnitRange = b.Layout().UnitRange
 	}
 	return c
 }

@@ -44,6 +44,9 @@ func locate(source string) (location, error) {
 	l := location{network: source}
 	if !disk.Exists(source, denoiser.ConfigFile) {
 		if !IsFolder(source) {
+			if err := refuseOtherPipeline(source); err != nil {
+				return location{}, err
+			}
 			_, err := os.Stat(filepath.Join(source, denoiser.ConfigFile))
 			return location{}, fmt.Errorf("base %s: %w; a base is a UNet2DModel folder with config.json and %s, a diffusers pipeline's folder with such a unet/, or one of %s",
 				source, err, denoiser.WeightsFile, strings.Join(Builtin(), ", "))

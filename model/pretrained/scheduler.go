@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/model/diffusion"
@@ -24,6 +25,9 @@ var betaSchedulers = []string{
 	"DPMSolverMultistepScheduler", "DPMSolverSinglestepScheduler", "DEISMultistepScheduler", "UniPCMultistepScheduler",
 	"EulerDiscreteScheduler", "EulerAncestralDiscreteScheduler", "LMSDiscreteScheduler",
 }
+
+// otherModels names the kinds of model whose schedulers begin so.
+var otherModels = map[string]string{"FlowMatch": "flow matching", "CMStochastic": "consistency models", "EDM": "EDM's variance-exploding noise"}
 
 // scheduler is what scheduler_config.json says of the noise that the network
 // was trained on; keys of how to sample have no effect here. A key that is
@@ -65,6 +69,11 @@ func parseScheduler(content []byte, t *Traits) error {
 			return fmt.Errorf("%s must not be a %s", mistyped.Field, mistyped.Value)
 		}
 		return errors.New("it is not a JSON object")
+	}
+	for prefix, kind := range otherModels {
+		if strings.HasPrefix(s.Class, prefix) {
+			return fmt.Errorf("_class_name is %q, which is for %s; dploda takes networks that were trained with %s or one like it", s.Class, kind, betaSchedulers[0])
+		}
 	}
 	if s.Class != "" && s.Schedule == nil && !slices.Contains(betaSchedulers, s.Class) {
 		return fmt.Errorf("_class_name is %q, whose noise dploda does not know; it takes networks that were trained with %s or one like it", s.Class, betaSchedulers[0])

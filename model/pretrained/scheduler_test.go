@@ -76,6 +76,7 @@ func TestSchedulersThatAreRefused(t *testing.T) {
 		`{"beta_end": NaN}`:                                        "beta_end must not be a string",
 		`{"snr_shift_scale": 3}`:                                   "snr_shift_scale is not 1; dploda takes schedules as they are, without a shift of the signal",
 		`{"use_flow_sigmas": true}`:                                "use_flow_sigmas is true; dploda takes denoising networks, not flows",
+		`{"_class_name": "FlowMatchEulerDiscreteScheduler"}`:       `_class_name is "FlowMatchEulerDiscreteScheduler", which is for flow matching; dploda takes networks that were trained with DDPMScheduler or one like it`,
 		`{"_class_name": "ScoreSdeVeScheduler"}`:                   `_class_name is "ScoreSdeVeScheduler", whose noise dploda does not know; it takes networks that were trained with DDPMScheduler or one like it`,
 	} {
 		traits := elsewhere()

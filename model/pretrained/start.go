@@ -141,7 +141,7 @@ func networkKeys(config denoiser.Config) (map[string]any, error) {
 	if c.TimeEmbeddingDim == 4*c.BlockOutChannels[0] {
 		c.TimeEmbeddingDim = 0
 	}
-	if c.AttnNormNumGroups == c.NormNumGroups {
+	if c.AttnNormNumGroups == c.NormNumGroups && !c.ScaleShift {
 		c.AttnNormNumGroups = 0
 	}
 	if oneHead(c) {

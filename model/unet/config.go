@@ -2,30 +2,35 @@ package unet
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/internal/blocks"
 )
 
-// Config is the subset of UNet2DModel's config.json that DDPM-style models
+// Config is the subset of UNet2DModel's config.json that DDPM and ADM
 // use; what it leaves out has one supported value, which ParseConfig checks.
 type Config struct {
 	SampleHeight, SampleWidth int // of the input, in pixels
-	InChannels, OutChannels   int // may differ: conditioning images ride in extra input channels
+	InChannels, OutChannels   int // may differ: conditioning images ride in extra input channels, a learned variance in twice the output channels
 
-	DownBlockTypes   []string // DownBlock2D or AttnDownBlock2D, from the finest level
-	UpBlockTypes     []string // UpBlock2D or AttnUpBlock2D, from the coarsest level
+	DownBlockTypes   []string // DownBlock2D, AttnDownBlock2D or ResnetDownsampleBlock2D, from the finest level
+	UpBlockTypes     []string // UpBlock2D, AttnUpBlock2D or ResnetUpsampleBlock2D, from the coarsest level
 	BlockOutChannels []int    // channels of each level, from the finest
 	LayersPerBlock   int      // residual blocks of each level on the way down; one more on the way up
 
 	// DownsamplePadding 1 pads every side by one before a stride-2
 	// convolution, 0 only the bottom and the right.
 	DownsamplePadding int
+	// ResnetDownsample and ResnetUpsample let the levels with attention change the size in a residual block.
+	ResnetDownsample, ResnetUpsample bool
+	ScaleShift                       bool // time scales and shifts the second norm of a residual block
 
 	AttentionHeadDim  int  // channels of an attention head; 0 (null): one head over all channels
 	AddAttention      bool // attention in the middle block
 	NormNumGroups     int
-	AttnNormNumGroups int // groups of the middle block's attention; 0 (null): NormNumGroups
+	AttnNormNumGroups int // groups of the middle block's attention; 0 (null): NormNumGroups, or no norm with ScaleShift
 	NormEps           float64
 
 	FlipSinToCos      bool // cosines before sines in the time embedding
@@ -34,6 +39,12 @@ type Config struct {
 	NumClassEmbeds    int  // 0 (null): not conditioned on a class
 	NumTrainTimesteps int  // 0 (null): not recorded
 }
+
+// The types of blocks that are more than residual blocks and a convolution that changes the size.
+const (
+	attentionDown, attentionUp = "AttnDownBlock2D", "AttnUpBlock2D"
+	resnetDown, resnetUp       = "ResnetDownsampleBlock2D", "ResnetUpsampleBlock2D"
+)
 
 // Defaults returns what diffusers assumes for keys that config.json does not
 // have. sample_size has no default here.
@@ -62,14 +73,6 @@ func (c Config) TimeDim() int {
 	return 4 * c.BlockOutChannels[0]
 }
 
-// Limits keep a hostile or mistyped config from asking for absurd memory.
-const (
-	maxLevels   = 12
-	maxSide     = 1 << 13
-	maxChannels = 1 << 14
-	maxLayers   = 64
-)
-
 // Validate checks that the config describes a U-Net that can be built. Its
 // errors name config.json's keys.
 func (c Config) Validate() error {
@@ -87,16 +90,16 @@ func (c Config) checkRanges() error {
 		value      int
 		least, max int
 	}{
-		{"sample_size", c.SampleHeight, 1, maxSide},
-		{"sample_size", c.SampleWidth, 1, maxSide},
-		{"in_channels", c.InChannels, 1, maxChannels},
-		{"out_channels", c.OutChannels, 1, maxChannels},
-		{"layers_per_block", c.LayersPerBlock, 1, maxLayers},
+		{"sample_size", c.SampleHeight, 1, blocks.MaxSide},
+		{"sample_size", c.SampleWidth, 1, blocks.MaxSide},
+		{"in_channels", c.InChannels, 1, blocks.MaxChannels},
+		{"out_channels", c.OutChannels, 1, blocks.MaxChannels},
+		{"layers_per_block", c.LayersPerBlock, 1, blocks.MaxLayers},
 		{"downsample_padding", c.DownsamplePadding, 0, 1},
-		{"attention_head_dim", c.AttentionHeadDim, 0, maxChannels},
-		{"norm_num_groups", c.NormNumGroups, 1, maxChannels},
-		{"attn_norm_num_groups", c.AttnNormNumGroups, 0, maxChannels},
-		{"time_embedding_dim", c.TimeEmbeddingDim, 0, 4 * maxChannels},
+		{"attention_head_dim", c.AttentionHeadDim, 0, blocks.MaxChannels},
+		{"norm_num_groups", c.NormNumGroups, 1, blocks.MaxChannels},
+		{"attn_norm_num_groups", c.AttnNormNumGroups, 0, blocks.MaxChannels},
+		{"time_embedding_dim", c.TimeEmbeddingDim, 0, 4 * blocks.MaxChannels},
 		{"num_class_embeds", c.NumClassEmbeds, 0, denoiser.MaxClassRows},
 		{"num_train_timesteps", c.NumTrainTimesteps, 0, blocks.MaxTimesteps},
 	} {
@@ -112,29 +115,29 @@ func (c Config) checkRanges() error {
 
 func (c Config) checkLevels() error {
 	levels := len(c.BlockOutChannels)
-	if levels < 1 || levels > maxLevels {
-		return fmt.Errorf("block_out_channels has %d levels; dploda supports 1 to %d", levels, maxLevels)
+	if levels < 1 || levels > blocks.MaxLevels {
+		return fmt.Errorf("block_out_channels has %d levels; dploda supports 1 to %d", levels, blocks.MaxLevels)
 	}
 	for _, l := range []struct {
-		key         string
-		types       []string
-		plain, attn string
+		key   string
+		types []string
+		known []string
 	}{
-		{"down_block_types", c.DownBlockTypes, "DownBlock2D", "AttnDownBlock2D"},
-		{"up_block_types", c.UpBlockTypes, "UpBlock2D", "AttnUpBlock2D"},
+		{"down_block_types", c.DownBlockTypes, []string{"DownBlock2D", attentionDown, resnetDown}},
+		{"up_block_types", c.UpBlockTypes, []string{"UpBlock2D", attentionUp, resnetUp}},
 	} {
 		if len(l.types) != levels {
 			return fmt.Errorf("%s has %d entries and block_out_channels %d; they must agree", l.key, len(l.types), levels)
 		}
 		for _, t := range l.types {
-			if t != l.plain && t != l.attn {
-				return fmt.Errorf("%s holds %q; dploda supports %q and %q", l.key, t, l.plain, l.attn)
+			if !slices.Contains(l.known, t) {
+				return fmt.Errorf("%s holds %q; dploda supports %s", l.key, t, strings.Join(l.known, ", "))
 			}
 		}
 	}
 	for _, n := range c.BlockOutChannels {
-		if n < 2 || n > maxChannels {
-			return fmt.Errorf("block_out_channels holds %d; dploda supports 2 to %d", n, maxChannels)
+		if n < 2 || n > blocks.MaxChannels {
+			return fmt.Errorf("block_out_channels holds %d; dploda supports 2 to %d", n, blocks.MaxChannels)
 		}
 	}
 	return nil
@@ -159,7 +162,7 @@ func (c Config) checkAttention() error {
 	}
 	levels := len(c.BlockOutChannels)
 	for i, n := range c.BlockOutChannels {
-		attends := c.DownBlockTypes[i] == "AttnDownBlock2D" || c.UpBlockTypes[levels-1-i] == "AttnUpBlock2D" ||
+		attends := c.DownBlockTypes[i] == attentionDown || c.UpBlockTypes[levels-1-i] == attentionUp ||
 			i == levels-1 && c.AddAttention
 		if attends && n%c.AttentionHeadDim != 0 {
 			return fmt.Errorf("attention_head_dim is %d, which does not divide the %d channels of a level with attention", c.AttentionHeadDim, n)

@@ -44,15 +44,16 @@ func (c *Config) keys(notes *[]string) diffusers.Keys {
 		"num_train_timesteps":  diffusers.OrNull(&c.NumTrainTimesteps),
 		"dropout":              diffusers.Dropout(notes),
 
-		"center_input_sample":     diffusers.Fixed(false),
-		"time_embedding_type":     diffusers.Fixed("positional"),
-		"mid_block_type":          diffusers.Fixed("UNetMidBlock2D"),
-		"mid_block_scale_factor":  diffusers.Fixed(1.0),
-		"downsample_type":         diffusers.Fixed("conv"),
-		"upsample_type":           diffusers.Fixed("conv"),
-		"act_fn":                  diffusers.Fixed("silu", "swish"), // two names of one function
-		"resnet_time_scale_shift": diffusers.Fixed("default"),
-		"class_embed_type":        diffusers.Fixed(nil),
+		"downsample_type":         diffusers.Switch(&c.ResnetDownsample, "conv", "resnet"),
+		"upsample_type":           diffusers.Switch(&c.ResnetUpsample, "conv", "resnet"),
+		"resnet_time_scale_shift": diffusers.Switch(&c.ScaleShift, "default", "scale_shift"),
+
+		"center_input_sample":    diffusers.Fixed(false),
+		"time_embedding_type":    diffusers.Fixed("positional"),
+		"mid_block_type":         diffusers.Fixed("UNetMidBlock2D"),
+		"mid_block_scale_factor": diffusers.Fixed(1.0),
+		"act_fn":                 diffusers.Fixed("silu", "swish"), // two names of one function
+		"class_embed_type":       diffusers.Fixed(nil),
 	}
 }
 
@@ -76,18 +77,26 @@ func (c Config) MarshalJSON() ([]byte, error) {
 		"layers_per_block":        c.LayersPerBlock,
 		"mid_block_scale_factor":  1,
 		"downsample_padding":      c.DownsamplePadding,
-		"downsample_type":         "conv",
-		"upsample_type":           "conv",
+		"downsample_type":         either(c.ResnetDownsample, "conv", "resnet"),
+		"upsample_type":           either(c.ResnetUpsample, "conv", "resnet"),
 		"dropout":                 0,
 		"act_fn":                  "silu",
 		"attention_head_dim":      diffusers.Nullable(c.AttentionHeadDim),
 		"norm_num_groups":         c.NormNumGroups,
 		"attn_norm_num_groups":    diffusers.Nullable(c.AttnNormNumGroups),
 		"norm_eps":                c.NormEps,
-		"resnet_time_scale_shift": "default",
+		"resnet_time_scale_shift": either(c.ScaleShift, "default", "scale_shift"),
 		"add_attention":           c.AddAttention,
 		"class_embed_type":        nil,
 		"num_class_embeds":        diffusers.Nullable(c.NumClassEmbeds),
 		"num_train_timesteps":     diffusers.Nullable(c.NumTrainTimesteps),
 	})
+}
+
+// either is the inverse of diffusers.Switch.
+func either(set bool, off, on string) string {
+	if set {
+		return on
+	}
+	return off
 }

@@ -67,7 +67,7 @@ func TestParsePublicConfig(t *testing.T) {
 }
 
 func TestConfigRoundTrip(t *testing.T) {
-	for _, variant := range []string{"plain", "ddpm", "prototype", "levels"} {
+	for _, variant := range []string{"plain", "ddpm", "prototype", "levels", "adm"} {
 		content, err := os.ReadFile(filepath.Join("testdata", variant, denoiser.ConfigFile))
 		if err != nil {
 			t.Fatal(err)
@@ -159,14 +159,14 @@ func TestRefusals(t *testing.T) {
 		{"layers_per_block", `-1`, `layers_per_block is -1; dploda supports 1 to 64`},
 		{"act_fn", `"mish"`, `act_fn is "mish"; dploda supports "silu" and "swish"`},
 		{"time_embedding_type", `"fourier"`, `time_embedding_type is "fourier"; dploda supports "positional"`},
-		{"resnet_time_scale_shift", `"scale_shift"`, `resnet_time_scale_shift is "scale_shift"; dploda supports "default"`},
+		{"resnet_time_scale_shift", `"spatial"`, `resnet_time_scale_shift is "spatial"; dploda supports "default" and "scale_shift"`},
 		{"class_embed_type", `"timestep"`, `class_embed_type is "timestep"; dploda supports null`},
 		{"mid_block_type", `null`, `mid_block_type is null; dploda supports "UNetMidBlock2D"`},
 		{"mid_block_scale_factor", `0.5`, `mid_block_scale_factor is 0.5; dploda supports 1`},
 		{"center_input_sample", `true`, `center_input_sample is true; dploda supports false`},
 		{"downsample_padding", `2`, `downsample_padding is 2; dploda supports 0 to 1`},
-		{"downsample_type", `"resnet"`, `downsample_type is "resnet"; dploda supports "conv"`},
-		{"down_block_types", `["SkipDownBlock2D", "DownBlock2D", "DownBlock2D", "DownBlock2D"]`, `down_block_types holds "SkipDownBlock2D"; dploda supports "DownBlock2D" and "AttnDownBlock2D"`},
+		{"downsample_type", `null`, `downsample_type is null; dploda supports "conv" and "resnet"`},
+		{"down_block_types", `["SkipDownBlock2D", "DownBlock2D", "DownBlock2D", "DownBlock2D"]`, `down_block_types holds "SkipDownBlock2D"; dploda supports DownBlock2D, AttnDownBlock2D, ResnetDownsampleBlock2D`},
 		{"up_block_types", `["UpBlock2D"]`, `up_block_types has 1 entries and block_out_channels 4; they must agree`},
 		{"block_out_channels", `[]`, `block_out_channels has 0 levels; dploda supports 1 to 12`},
 		{"block_out_channels", `[32, 64, 96, 100]`, `norm_num_groups is 32, which does not divide the 100 channels of a level in block_out_channels`},

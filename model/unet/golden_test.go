@@ -13,7 +13,7 @@ import (
 )
 
 // variants are the folders that tools/golden_unet.py writes.
-var variants = []string{"plain", "ddpm", "prototype", "levels"}
+var variants = []string{"plain", "ddpm", "prototype", "levels", "adm"}
 
 // load reads a variant's base and golden file.
 func load(t testing.TB, variant string) (*denoiser.Base, unettest.Golden) {

@@ -25,7 +25,7 @@ for folder, golden, out in zip(*[iter(sys.argv[1:])] * 3):
     g = load_file(golden + "/golden.safetensors")
     kwargs = {"class_labels": g["label"].long()} if "label" in g else {}
     with torch.no_grad():
-        y = model(g["sample"], g["timestep"].long(), return_dict=False, **kwargs)[0]
+        y = model(g["sample"], g["timestep"].long(), return_dict=False, **kwargs)[0][:, :g["target"].shape[1]]
     model.save_pretrained(out)
     save_file({"prediction": y.contiguous()}, out + "/prediction.safetensors")
 `

@@ -1,13 +1,11 @@
 // Package unet is diffusers' UNet2DModel: the denoising network of DDPM (Ho et
-// al. 2020, arXiv 2006.11239) with residual blocks, attention and a class
-// embedding, as a family of package denoiser. Config, parameter names and folder layout are
+// al. 2020, arXiv 2006.11239) and of ADM (Dhariwal and Nichol 2021, arXiv 2105.05233),
+// as a family of package denoiser. Config, parameter names and folder layout are
 // diffusers' own, so that a public checkpoint loads here and what dploda writes
 // loads in Python.
 package unet
 
 import (
-	"cmp"
-
 	"gorgonia.org/tensor"
 
 	"github.com/dploda/dploda/internal/device"
@@ -35,8 +33,8 @@ func Parse(content []byte) (denoiser.Config, []string, error) { return ParseConf
 // Layout implements denoiser.Config.
 func (c Config) Layout() denoiser.Layout {
 	return denoiser.Layout{
-		Library: "diffusers", Class: Class, Height: c.SampleHeight, Width: c.SampleWidth, InChannels: c.InChannels, OutChannels: c.OutChannels,
-		SideMultiple: 1 << max(0, len(c.BlockOutChannels)-1), ClassRows: c.NumClassEmbeds, Levels: c.BlockOutChannels,
+		Library: denoiser.Diffusers, Class: Class, Height: c.SampleHeight, Width: c.SampleWidth, InChannels: c.InChannels, OutChannels: blocks.Predicted(c.InChannels, c.OutChannels),
+		SideMultiple: 1 << max(0, len(c.BlockOutChannels)-1), ClassRows: c.NumClassEmbeds, Levels: c.BlockOutChannels, Variance: c.OutChannels == 2*c.InChannels,
 	}
 }
 
@@ -44,21 +42,24 @@ func (c Config) Layout() denoiser.Layout {
 func (c Config) Forward(g *denoiser.Graph) device.Value {
 	u := blocks.UNet{
 		Sample: device.Shape{C: c.InChannels, H: c.SampleHeight, W: c.SampleWidth}, OutChannels: c.OutChannels,
-		Groups: c.NormNumGroups, Eps: c.NormEps, DownsamplePadding: c.DownsamplePadding,
+		Groups: c.NormNumGroups, Eps: c.NormEps, ScaleShift: c.ScaleShift, DownsamplePadding: c.DownsamplePadding,
 	}
 	attention := blocks.SelfAttention{HeadDim: c.AttentionHeadDim, Groups: c.NormNumGroups, Eps: c.NormEps}
 	for i, channels := range c.BlockOutChannels {
-		level := blocks.Level{Channels: channels, Layers: c.LayersPerBlock}
-		if c.DownBlockTypes[i] == "AttnDownBlock2D" {
-			level.Down = attention.Forward
+		down, up := c.DownBlockTypes[i], c.UpBlockTypes[len(c.UpBlockTypes)-1-i]
+		level := blocks.Level{Channels: channels, Layers: c.LayersPerBlock, ResidualDown: down == resnetDown, ResidualUp: up == resnetUp}
+		if down == attentionDown {
+			level.Down, level.ResidualDown = attention.Forward, c.ResnetDownsample
 		}
-		if c.UpBlockTypes[len(c.UpBlockTypes)-1-i] == "AttnUpBlock2D" {
-			level.Up = attention.Forward
+		if up == attentionUp {
+			level.Up, level.ResidualUp = attention.Forward, c.ResnetUpsample
 		}
 		u.Levels = append(u.Levels, level)
 	}
 	if c.AddAttention {
-		attention.Groups = cmp.Or(c.AttnNormNumGroups, c.NormNumGroups)
+		if c.AttnNormNumGroups > 0 || c.ScaleShift {
+			attention.Groups = c.AttnNormNumGroups
+		}
 		u.Middle = attention.Forward
 	}
 	return u.Forward(g, g.AddClass(c.time().Forward(g), c.NumClassEmbeds))

@@ -29,7 +29,7 @@ func (f *Failure) Headline() string {
 
 // Advice says what was seen and what to do about it.
 func (f *Failure) Advice() string {
-	seen := "The synthetic images are " + nothingInWords[f.Images]
+	seen := "The synthetic images are " + f.Images.InWords()
 	if f.Lower == "" {
 		return seen + ", and so are those that the base draws before fine-tuning: look at the base, and at sample.steps and sample.guidance."
 	}
@@ -51,6 +51,9 @@ var nothingInWords = map[Nothing]string{
 	Equal: "all the same",
 	Blank: "blank",
 }
+
+// InWords follows "the images are".
+func (n Nothing) InWords() string { return nothingInWords[n] }
 
 // The limits of Inspect; its test holds good images, textures and diverged runs against them.
 const (
@@ -77,6 +80,13 @@ func Inspect(images classifier.Images) Nothing {
 		return Noise
 	}
 	return ""
+}
+
+// Correlation is that of neighbouring pixels, as Inspect measures it.
+func Correlation(images classifier.Images) float64 {
+	mean, _ := common(images, images.Len())
+	_, correlation := apart(images, images.Len(), mean)
+	return correlation
 }
 
 // common is the mean of the first n images, and the standard deviation of the pixels of a

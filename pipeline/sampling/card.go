@@ -10,6 +10,7 @@ import (
 	"text/template"
 
 	"github.com/dploda/dploda/internal/system/disk"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -26,6 +27,7 @@ const (
 // card is what a model's card is written from.
 type card struct {
 	Traits  pretrained.Traits
+	Network denoiser.Layout
 	Labels  int          // of a network its classes, of an adapter its rows of the class embedding
 	Run     *sharedModel // nil: a base alone
 	Privacy string       // of the run, in short
@@ -57,7 +59,8 @@ Draws {{template "images" .}}.
 {{if not .OwnPipeline}}
 The code that diffusers is to trust is in the .py files beside this page: its own
 pipelines give a network neither labels nor adapters, and do not undo pixel-unshuffle.{{if .Traits.Autoencoder}}
-The network works on the latents of the public autoencoder in vae/.{{end}}
+The network works on the latents of the public autoencoder in vae/.{{end}}{{if eq .Network.Library "monai"}}
+Install monai and einops for it.{{end}}
 {{end}}{{if .Labels}}
 Without labels the classes take turns; ` + "`class_labels=[0, 0, 1]`" + ` names them.
 {{end}}{{template "classes" .}}{{template "origin" .}}{{end}}
@@ -72,10 +75,20 @@ tags:
 
 # An adapter for images of {{printf "%q" .Run.Name}}
 
-LoRA for a UNet2DModel that then draws {{template "images" .}}. Its base is the one of
+LoRA for a {{.Network.Class}} that then draws {{template "images" .}}. Its base is the one of
 sha256 {{.BaseHash}}, which ` + "`dploda inspect`" + ` prints.{{with .Traits.Autoencoder}} It works on the latents of that
 base's autoencoder, sha256 {{.}}.{{end}}
+{{if eq .Network.Library "monai"}}
+    import torch
+    from peft import PeftModel
 
+    # unet is the base's network, as MONAI has loaded it
+    unet.num_class_embeds = {{.Labels}}
+    unet.class_embedding = torch.nn.Embedding({{.Labels}}, 4 * unet.block_out_channels[0])
+    unet = PeftModel.from_pretrained(unet, "FOLDER")
+
+The adapter brings a class embedding of {{.Labels}} rows, the last one for no label.
+{{else}}
     from diffusers import UNet2DModel
     from peft import PeftModel
 
@@ -84,7 +97,7 @@ base's autoencoder, sha256 {{.}}.{{end}}
 
 The adapter brings a class embedding of {{.Labels}} rows, the last one for no label: the base is
 given as many, and diffusers can only make new ones with low_cpu_mem_usage=False.
-{{template "classes" .}}{{template "origin" .}}{{end}}
+{{end}}{{template "classes" .}}{{template "origin" .}}{{end}}
 
 {{define "images"}}{{if eq (index .Traits.Image 0) 1}}grey{{else}}RGB{{end}} images of {{index .Traits.Image 1}} x {{index .Traits.Image 2}} pixels (height x width){{end}}
 

@@ -11,6 +11,8 @@ import (
 	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/autoencoder"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -20,6 +22,12 @@ const pipelineFile = "pipeline.py"
 
 //go:embed pipeline.py
 var pipelineSource []byte
+
+// monaiFile builds the networks of MONAI for pipelineFile, which must load where MONAI is not installed.
+const monaiFile = "monai_networks.py"
+
+//go:embed monai_networks.py
+var monaiSource []byte
 
 // AddPipeline makes a run's share/ a pipeline of diffusers, and returns sentences on it for the folder's card.
 // g and recipe are those of the model that lies there, whose files stay as they are.
@@ -66,7 +74,7 @@ func saveForDiffusers(folder string, b *pretrained.Base, run *sharedModel) error
 	if err := savePipeline(folder, b, run); err != nil {
 		return err
 	}
-	c := &card{Traits: b.Traits, Labels: b.PublicClasses(), Run: run, OwnPipeline: ownPipeline(b)}
+	c := &card{Traits: b.Traits, Labels: b.PublicClasses(), Run: run, OwnPipeline: ownPipeline(b), Network: b.Layout()}
 	if run != nil {
 		c.Traits.Image = run.base.Traits.Image // the network's may be thumbnails
 		for _, name := range run.unmergedFiles() {
@@ -94,6 +102,9 @@ func savePipeline(folder string, b *pretrained.Base, run *sharedModel) error {
 	files := map[string][]byte{pretrained.SchedulerFile: scheduler, pretrained.PipelineIndex: index}
 	if !ownPipeline(b) {
 		files[pipelineFile] = pipelineSource
+	}
+	if len(ofMONAI(b)) > 0 {
+		files[monaiFile] = monaiSource
 	}
 	if run != nil {
 		run.addModules(files)
@@ -144,7 +155,8 @@ func nonlinear(s adapter.Spec) bool {
 // ownPipeline says whether diffusers' own pipelines can draw with the network: they give it
 // images as they are, and nothing besides.
 func ownPipeline(b *pretrained.Base) bool {
-	return b.Autoencoder == nil && b.Traits.Unshuffle == 1 && !b.PrototypeChannel() && b.Layout().ClassRows == 0
+	l := b.Layout()
+	return l.Library == denoiser.Diffusers && !l.Variance && l.ClassRows == 0 && b.Autoencoder == nil && b.Traits.Unshuffle == 1 && !b.PrototypeChannel()
 }
 
 // pipelineIndex returns the content of model_index.json: which class draws, of which parts, with which settings.
@@ -165,6 +177,10 @@ func pipelineIndex(b *pretrained.Base, run *sharedModel) map[string]any {
 	}
 	if a := b.Autoencoder; a != nil {
 		index[pretrained.AutoencoderFolder] = []any{"diffusers", a.Config.Class}
+	}
+	for _, name := range ofMONAI(b) {
+		delete(index, name)
+		index["monai"] = strings.Join(ofMONAI(b), " ")
 	}
 	if run != nil {
 		labels := map[string]string{}
@@ -196,4 +212,15 @@ func pipelineIndex(b *pretrained.Base, run *sharedModel) map[string]any {
 		}
 	}
 	return index
+}
+
+// ofMONAI names the networks of a pipeline that diffusers cannot load, so that monaiFile builds them.
+func ofMONAI(b *pretrained.Base) (names []string) {
+	if b.Layout().Library == denoiser.MONAI {
+		names = append(names, "unet")
+	}
+	if b.Autoencoder != nil && b.Autoencoder.Config.Class == autoencoder.MONAI {
+		names = append(names, pretrained.AutoencoderFolder)
+	}
+	return names
 }

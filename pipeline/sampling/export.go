@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/pretrained"
 )
 
@@ -82,7 +83,7 @@ func exporter(opts ExportOptions, report *ExportReport) (func(folder string) err
 	switch opts.Format {
 	case ExportDiffusers:
 		if nonlinear(m.adapter.Spec) {
-			report.Notes = append(report.Notes, fmt.Sprintf("LoDA's adapters cannot be merged, so the pipeline attaches those in %s: its UNet2DModel alone does not have them", AdapterFile))
+			report.Notes = append(report.Notes, fmt.Sprintf("LoDA's adapters cannot be merged, so the pipeline attaches those in %s: its network alone does not have them", AdapterFile))
 		}
 		b, err := m.merged()
 		if err != nil {
@@ -96,8 +97,11 @@ func exporter(opts ExportOptions, report *ExportReport) (func(folder string) err
 		if err := m.adapter.FitsPEFT(); err != nil {
 			return nil, fmt.Errorf("%w: give --format %s", err, ExportDiffusers)
 		}
-		report.Notes = append(report.Notes, fmt.Sprintf("the adapter brings its own class embedding: load the base with "+
-			"num_class_embeds=%d, ignore_mismatched_sizes=True and low_cpu_mem_usage=False, as %s shows", m.rows(), cardFile))
+		how := fmt.Sprintf("load the base with num_class_embeds=%d, ignore_mismatched_sizes=True and low_cpu_mem_usage=False", m.rows())
+		if m.base.Layout().Library == denoiser.MONAI {
+			how = fmt.Sprintf("give the base one of %d rows", m.rows())
+		}
+		report.Notes = append(report.Notes, fmt.Sprintf("the adapter brings its own class embedding: %s, as %s shows", how, cardFile))
 		return m.savePEFT, nil
 	case ExportCheck:
 		return m.writeCheck, nil
@@ -127,7 +131,7 @@ func (m *sharedModel) savePEFT(folder string) error {
 	if err := m.adapter.SavePEFT(folder); err != nil {
 		return err
 	}
-	return writeCard(folder, adapterCard, &card{Traits: m.base.Thumbnails().Traits, Labels: m.rows(), Run: m, BaseHash: m.base.Hash})
+	return writeCard(folder, adapterCard, &card{Traits: m.base.Thumbnails().Traits, Network: m.base.Layout(), Labels: m.rows(), Run: m, BaseHash: m.base.Hash})
 }
 
 // rows returns the number of rows in the adapter's class embedding: its classes and "no label".

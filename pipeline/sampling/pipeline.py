@@ -29,12 +29,14 @@ from torch.nn import functional as F
 
 ADAPTER, PREFIX = "adapter.safetensors", "base_model.model."
 LABELS = "labels.safetensors"  # its link comes before the cohorts are filled, since it draws the classes
+MONAI = "monai_networks.py"
+NETWORK = "config.json", "diffusion_pytorch_model.safetensors"
 DOCUMENTS = "README.md", "privacy.json", "PRIVACY.md"
 
 # diffusers runs the pipeline.py of every local folder in one module, so nothing outside the class may depend on the folder.
 #
 # Each further file NAME.safetensors has a function link(job, tensors, settings) in NAME.py. It reads the job's
-# classes, attributes, randn, steps, scheduler, device, grey and latent, and may set
+# classes, attributes, randn, steps, scheduler, device, grey, latent and scale (the network sees scale · image + 1 - scale), and may set
 #   condition: channels that the network gets beside the image;
 #   denoise(predict, noise): what replaces the scheduler's loop;
 #   prepare(starts): what changes the images from which denoise starts;
@@ -51,9 +53,9 @@ def loading() -> dict[str, Any]:
     return dict(frame.f_locals) if frame else {}
 
 
-def read_files(unet: UNet2DModel, needed: Sequence[str]) -> dict[str, bytes]:
+def read_files(unet: UNet2DModel | None, needed: Sequence[str]) -> dict[str, bytes]:
     """Reads the files that are no component, and the DOCUMENTS that there are, from the folder or revision that is loaded."""
-    caller, network = loading(), pathlib.Path(unet.config.get("_name_or_path", ""))
+    caller, network = loading(), pathlib.Path(unet.config.get("_name_or_path", "") if unet else "")
     folder = pathlib.Path(caller.get("cached_folder") or (network.parent if network.name == "unet" else network)).absolute()
     options = {name: caller[name] for name in ("token", "local_files_only") if caller.get(name) is not None}
 
@@ -98,12 +100,12 @@ def without_autocast(call: Callable[..., Any]) -> Callable[..., Any]:
 
 class DplodaPipeline(DiffusionPipeline):
     model_cpu_offload_seq = "unet->vae"
-    _optional_components = ["vae"]
+    _optional_components = ["unet", "vae"]
 
     def __init__(
         self,
-        unet: UNet2DModel,
         scheduler: DDIMScheduler,
+        unet: Optional[UNet2DModel] = None,
         vae: Optional[Union[AutoencoderKL, AutoencoderTiny, VQModel]] = None,  # on whose latents the network works
         unshuffle: int = 1,  # images come out of the network as pixel_unshuffle(unshuffle) makes them
         no_label_row: bool = False,  # the class embedding's last row stands for "no label"
@@ -116,16 +118,19 @@ class DplodaPipeline(DiffusionPipeline):
         cohort: int = 1,  # so many images of a class are drawn together
         num_inference_steps: int = 50,
         autoguidance: bool = False,  # guidance leads away from the network without its adapters
+        monai: str = "",  # the networks that MONAI builds, since diffusers cannot load them: "unet" or "unet vae"
     ) -> None:
         super().__init__()
-        self.register_modules(unet=unet, scheduler=scheduler, vae=vae)
         # All is read now, so that the pipeline needs neither its folder nor the hub again.
         modules = [pathlib.Path(name).with_suffix(".py").name for name in chain.split()]
-        self.files = read_files(unet, [*chain.split(), *modules, *([ADAPTER] if adapter else [])])
+        networks = {name: [f"{name}/{file}".removeprefix("unet/") for file in NETWORK] for name in monai.split()}
+        self.files = read_files(unet, [*chain.split(), *modules, *([ADAPTER] if adapter else []), *([MONAI] if monai else []), *sum(networks.values(), [])])
+        built = {name: self.run_code(MONAI)["COMPONENTS"][name](*map(self.files.get, files)) for name, files in networks.items()}
+        self.register_modules(**{"unet": unet, "scheduler": scheduler, "vae": vae} | built)
         self.register_to_config(
             unshuffle=unshuffle, no_label_row=no_label_row, guidance_scale=guidance_scale, id2label=id2label,
             grey=grey, adapter=adapter, links=links, chain=chain, cohort=cohort,
-            num_inference_steps=num_inference_steps, autoguidance=autoguidance,
+            num_inference_steps=num_inference_steps, autoguidance=autoguidance, monai=monai,
         )
 
     def rows(self, batch_size: int, class_labels: Any) -> torch.Tensor | None:
@@ -141,12 +146,14 @@ class DplodaPipeline(DiffusionPipeline):
             raise ValueError(f"class_labels must be {self.config.id2label or f'0 to {count - 1}'}, not {class_labels}")
         return torch.tensor(rows)
 
-    def apply_link(self, name: str, job: SimpleNamespace) -> None:
-        """Runs a link's code in a namespace of its own: imported, it would be that of the first folder which was loaded."""
-        code = pathlib.Path(name).with_suffix(".py").name
+    def run_code(self, file: str) -> dict[str, Any]:
+        """Runs a file in a namespace of its own: imported, it would be that of the first folder which was loaded."""
         namespace: dict[str, Any] = {"__name__": __name__}
-        exec(compile(self.files[code], code, "exec"), namespace)
-        namespace["link"](job, load(self.files[name]), self.config.links[name])
+        exec(compile(self.files[file], file, "exec"), namespace)
+        return namespace
+
+    def apply_link(self, name: str, job: SimpleNamespace) -> None:
+        self.run_code(pathlib.Path(name).with_suffix(".py").name)["link"](job, load(self.files[name]), self.config.links[name])
 
     def save_config(self, save_directory: str | os.PathLike, **options: Any) -> None:
         """save_pretrained ends with this. It adds the code, the files that are no component, and the privacy statement."""
@@ -154,9 +161,11 @@ class DplodaPipeline(DiffusionPipeline):
         folder = pathlib.Path(save_directory)
         index = json.loads((folder / self.config_name).read_text(encoding="utf-8"))
         index["_class_name"] = ["pipeline", type(self).__name__]
-        index.pop("_name_or_path", None)
+        for key in "_name_or_path", *self.config.monai.split():
+            index.pop(key, None)
         (folder / self.config_name).write_text(json.dumps(index, indent=2), encoding="utf-8")
         for name, content in self.files.items():
+            (folder / name).parent.mkdir(exist_ok=True)
             (folder / name).write_bytes(content)
 
     def adapter_hooks(self) -> list[tuple[torch.nn.Module, Callable[..., torch.Tensor]]]:
@@ -190,6 +199,8 @@ class DplodaPipeline(DiffusionPipeline):
         where: dict[str, Any] | None = None,  # values that all images have, in a run with several labels
     ) -> ImagePipelineOutput | tuple:
         config, device, dtype = self.unet.config, self._execution_device, self.unet.dtype
+        channels = min(config.in_channels, config.out_channels)  # without a prototype, or a learned variance
+        unit_range = config.get("unit_range", False)  # the network has learnt from images of 0 to 1
         if hasattr(class_labels, "tolist"):
             class_labels = class_labels.tolist()
         if isinstance(class_labels, (int, float, str)):
@@ -198,7 +209,7 @@ class DplodaPipeline(DiffusionPipeline):
             batch_size = len(class_labels)
         if latents is None:
             size = config.sample_size
-            shape = (batch_size, config.out_channels, *((size, size) if isinstance(size, int) else size))
+            shape = (batch_size, channels, *((size, size) if isinstance(size, int) else size))
             latents = randn_tensor(shape, generator=generator, device=device, dtype=dtype)
         if num_inference_steps is None:
             num_inference_steps = self.config.num_inference_steps
@@ -226,12 +237,12 @@ class DplodaPipeline(DiffusionPipeline):
             classes=rows, attributes=table.attributes, randn=randn, steps=num_inference_steps, scheduler=self.scheduler,
             device=device, grey=self.config.grey, latent=self.vae is not None, condition=prototypes, denoise=None, targets=None,
             prepare=lambda starts: starts, finish=lambda images, _: images, refine=lambda _predict, _like, images: images,
-            paint=lambda images: images, painted=None,
+            paint=lambda images: images, painted=None, scale=0.5 if unit_range else 1,
         )
         for file in chain:
             if file != LABELS:
                 self.apply_link(file, job)
-        no_condition = latents.new_zeros(len(latents), config.in_channels - config.out_channels, *latents.shape[2:]).to(device)
+        no_condition = latents.new_zeros(len(latents), config.in_channels - channels, *latents.shape[2:]).to(device)
         condition = no_condition if job.condition is None else job.condition.to(device, dtype)
         hooks = self.adapter_hooks()
         scale = self.config.guidance_scale if guidance_scale is None else guidance_scale
@@ -244,7 +255,7 @@ class DplodaPipeline(DiffusionPipeline):
                 if adapted and hooks and (job.denoise or int(t) in range(*self.config.adapter["time_range"])):
                     for layer, hook in hooks:
                         attached.enter_context(layer.register_forward_hook(hook))
-                return self.unet(x, t, class_labels=labels).sample
+                return self.unet(x, t, class_labels=labels).sample[:, :channels]
 
         def predict(x: torch.Tensor, t: torch.Tensor) -> torch.Tensor:
             y = network(torch.cat([x, condition], 1), t, rows)
@@ -266,6 +277,8 @@ class DplodaPipeline(DiffusionPipeline):
             for t in self.progress_bar(self.scheduler.timesteps):
                 x = self.scheduler.step(predict(self.scheduler.scale_model_input(x, t), t), t, x, **options).prev_sample
         x = F.pixel_shuffle(x, self.config.unshuffle)
+        if unit_range:
+            x = 2 * x - 1
         if self.config.grey:
             x = x.mean(1, keepdim=True)
         if self.vae is not None:

@@ -56,13 +56,19 @@ func tinyBase(t testing.TB, seed uint64) string {
 
 func tinyShare(t testing.TB, spec adapter.Spec, withMixture bool) *released {
 	t.Helper()
+	return shareOn(t, tinyBase(t, 1), spec, withMixture)
+}
+
+// shareOn is tinyShare for the base in a folder.
+func shareOn(t testing.TB, base string, spec adapter.Spec, withMixture bool) *released {
+	t.Helper()
 	r := &released{share: t.TempDir(), times: diffusion.Range{From: 200, To: 800}}
-	r.files = SharedFiles{Run: r.share, Base: tinyBase(t, 1)}
+	r.files = SharedFiles{Run: r.share, Base: base}
 	var err error
 	r.base, err = pretrained.Load(r.files.Base)
 	must(t, err)
 	if spec.Kind == adapter.LoRA {
-		r.times = diffusion.Range{From: 0, To: 1000}
+		r.times = diffusion.Range{From: 0, To: r.base.Traits.Timesteps}
 	}
 	r.adapter, err = adapter.Start(r.base.Base, spec, draws.New(draws.SeedKey(1, "adapter")))
 	must(t, err)
@@ -75,6 +81,7 @@ func tinyShare(t testing.TB, spec adapter.Spec, withMixture bool) *released {
 	how := results.Recipe{
 		Format: results.RecipeFormat, Name: "tiny", RunID: "01020300000000000000000000000000", Classes: []string{"a", "b", "c"},
 		TimeRange: [2]int{r.times.From, r.times.To}, Sample: config.Sample{Images: 9, Sampler: "dpm++", Steps: 2, Guidance: 1},
+		Autoencoder: r.base.Traits.Autoencoder,
 	}
 	if withMixture {
 		content, err := latent.New(latent.Choose(r.base.Codec().Image, 3, 1, 60, 1), 1).Encode()

@@ -67,6 +67,8 @@ func typeSchema(t reflect.Type) object {
 			properties[name] = typeSchema(f.Type)
 		}
 		return object{"type": "object", "properties": properties, "additionalProperties": false}
+	case reflect.Map:
+		return object{"type": "object", "additionalProperties": typeSchema(t.Elem())}
 	case reflect.Slice:
 		return object{"type": "array", "items": typeSchema(t.Elem())}
 	}

@@ -65,6 +65,7 @@ func Cases() []Case {
 	var cases []Case
 	cases = append(cases, convolutions()...)
 	cases = append(cases, elementwise()...)
+	cases = append(cases, composedCases()...)
 	cases = append(cases, attentions()...)
 	cases = append(cases, tokenCases()...)
 	cases = append(cases, losses()...)

@@ -26,6 +26,7 @@ type Net interface {
 	Concat(x, y device.Value) device.Value
 	Attention(q, k, v device.Value, heads int) device.Value
 	Upsample2x(x device.Value) device.Value
+	composedNet
 	MaxPool2(x device.Value) device.Value
 	MaxPoolWide(x device.Value) device.Value
 	Embedding(table device.ParamID, row device.Index) device.Value

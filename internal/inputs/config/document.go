@@ -216,6 +216,10 @@ func (d *document) value(key string, node ast.Node, t reflect.Type) (ast.Node, e
 				fits = fits && err == nil
 			}
 		}
+	case *ast.MappingNode:
+		if t.Kind() == reflect.Map {
+			return n, d.entries(key, n.Values, t.Elem())
+		}
 	case *ast.IntegerNode:
 		if octal.MatchString(at.Value) {
 			return nil, d.fail(at, "%s: YAML reads %s as the octal number %v; write %s, or %[3]v if you mean that", key, at.Value, n.Value, strings.TrimLeft(at.Value, "+0"))
@@ -240,6 +244,22 @@ func (d *document) value(key string, node ast.Node, t reflect.Type) (ast.Node, e
 		return nil, d.fail(start(node), "%s must be %s, not %s%s", key, describe(t), quote(node), example(t))
 	}
 	return node, nil
+}
+
+// entries checks a key whose value maps names of the user's, such as those of classes, to values of type t.
+func (d *document) entries(key string, pairs []*ast.MappingValueNode, t reflect.Type) (err error) {
+	seen := map[string]bool{}
+	for _, pair := range pairs {
+		name := pair.Key.GetToken()
+		if seen[name.Value] {
+			return d.fail(name, "%s has %s twice", key, name.Value)
+		}
+		seen[name.Value], pair.Key = true, ast.String(token.String(name.Value, name.Origin, name.Position)) // 007 and yes are names too
+		if pair.Value, err = d.value("each of "+key, pair.Value, t); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // inRange tells whether the parser's integer fits a kind of integer.
@@ -424,6 +444,8 @@ func describe(t reflect.Type) string {
 		return "text"
 	case reflect.Struct:
 		return "a section"
+	case reflect.Map:
+		return "pairs such as {name: value}, each value " + describe(t.Elem())
 	default:
 		return "a list, each " + describe(t.Elem())
 	}

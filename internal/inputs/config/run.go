@@ -82,6 +82,8 @@ type Adapter struct {
 	Nonlinearity string `yaml:"nonlinearity"`
 	// Targets lists the layers to adapt: conv, up, attention, time, all, or module names with * as a wildcard.
 	Targets []string `yaml:"targets"`
+	// StartClasses gives classes, by name, the number of the base's class from which each starts, such as {cat: 281}.
+	StartClasses map[string]int `yaml:"start_classes"`
 	// BaseClasses says that the base's classes are the run's, in their order: each embedding then
 	// starts from the base's, not from its row for "no label".
 	BaseClasses bool `yaml:"base_classes"`

@@ -227,6 +227,7 @@ var allowedCalls = map[string]string{
 	`internal/run/runner: d.obs.Note("the network predicts values that are not numbers: its images are black")`:                                                        "of released weights",
 	`internal/run/runner: w.obs.Note("share/ keeps birth times that tell the run's duration: hand out a copy (cp -r)")`:                                                noImages,
 	`internal/run/runner: j.obs.Note("the data are private: no exact accuracy on real images is computed")`:                                                            noImages,
+	`internal/run/runner: p.obs.Note("WARNING: " + finding)`:                                                                                                           "of the public base's own samples",
 	`internal/run/runner: p.obs.Note(caution)`:                                                                                                                         "what the config leaves unused, a constant sentence",
 	`internal/run/runner: o.Owner(terminal.Harmless(remark))`:                                                                                                          "for the terminal alone, and says so: TestRunOnAnImageFolder",
 	`cmd/dploda: l.write(map[string]string{"event": "owner", "text": terminal.OwnersEyes + text})`:                                                                     "for the terminal alone, and says so: TestRunOnAnImageFolder",

@@ -3,7 +3,6 @@ package finetune
 
 import (
 	"context"
-	"fmt"
 	"math"
 
 	"github.com/dploda/dploda/dp/plan"
@@ -30,8 +29,9 @@ var Method = phase.Method{New: newPhase, Audit: audited, Attack: phase.Attack{Na
 // finetune implements phase.Generative.
 type finetune struct {
 	phase.Info
-	adapter adapter.Spec
-	run     *phase.Run
+	adapter   adapter.Spec
+	startRows map[int]int
+	run       *phase.Run
 }
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
@@ -39,12 +39,13 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 		return nil, nil
 	}
 	c, classes := r.Spec.Adapter, len(r.Classes)
-	if n := r.Base.PublicClasses(); c.BaseClasses && n != classes {
-		return nil, fmt.Errorf("adapter.base_classes: base %s has %d classes and the run %d; leave the key out", r.Base.Source, n, classes)
+	rows, err := startRows(r)
+	if err != nil {
+		return nil, err
 	}
 	s := adapter.Spec{Kind: adapter.Kind(c.Kind), Rank: c.Rank, Alpha: c.Alpha, Nonlinearity: c.Nonlinearity, Targets: c.Targets, Classes: classes}
 	dim, err := s.Dim(r.Base.Config)
-	return &finetune{run: r, adapter: s, Info: phase.Info{Name: name, Mechanisms: []plan.Mechanism{{Phase: name, Dim: dim}}}}, err
+	return &finetune{run: r, adapter: s, startRows: rows, Info: phase.Info{Name: name, Mechanisms: []plan.Mechanism{{Phase: name, Dim: dim}}}}, err
 }
 
 func (p *finetune) List() (*device.OpList, error) {
@@ -56,8 +57,8 @@ func (p *finetune) List() (*device.OpList, error) {
 
 func (p *finetune) Start() (*adapter.Adapter, error) {
 	a, err := adapter.Start(p.run.Base.Base, p.adapter, draws.New(draws.SeedKey(p.run.Spec.Seed, "adapter")))
-	if err == nil && p.run.Spec.Adapter.BaseClasses {
-		a.KeepClasses(p.run.Base.Base)
+	if err == nil {
+		a.StartClasses(p.run.Base.Base, p.startRows)
 	}
 	return a, err
 }

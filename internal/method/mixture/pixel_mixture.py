@@ -194,10 +194,12 @@ def denoise(
 
 def refine(
     predict: Callable[[Tensor, Tensor], Tensor], images: Tensor, noise: Tensor, alpha_bar: Tensor, strength: float, end: int, replicated: bool, prediction_type: str,
+    scale: float = 1,
 ) -> Tensor:
     """Noises steered images by strength times their contrast, and denoises them in one step."""
-    first = first_timesteps(alpha_bar, strength * contrast_of(images).cpu(), end, replicated)
-    x = F.pixel_shuffle(denoise(predict, images, first, noise, alpha_bar, 1, prediction_type), images.shape[2] // noise.shape[2])
+    first = first_timesteps(alpha_bar, scale * strength * contrast_of(images).cpu(), end, replicated)
+    x = denoise(predict, scale * images + (1 - scale), first, noise, alpha_bar, 1, prediction_type)
+    x = (F.pixel_shuffle(x, images.shape[2] // noise.shape[2]) - (1 - scale)) / scale
     return (x.mean(1, keepdim=True) if replicated else x).to(images)
 
 
@@ -210,8 +212,8 @@ def link(job: Any, mixture: dict[str, Tensor], settings: dict[str, Any]) -> None
         job.painted = mixture["blobs"].any(1)
         mixture = mixture | {"findings": mixture["findings"] * ~job.painted[:, None]}  # both would draw it twice
         job.paint = lambda images: paint(images, values, blobs)
-    start, first, job.targets = draw(mixture, settings["shape"], job.classes, job.randn, alpha_bar, settings["noise"], settings["end"], job.grey, job.attributes)
+    start, first, job.targets = draw(mixture, settings["shape"], job.classes, job.randn, alpha_bar, job.scale * settings["noise"], settings["end"], job.grey, job.attributes)
     strength = settings["refine_noise"]
-    job.denoise = lambda predict, noise: denoise(predict, job.prepare(start), first, noise, alpha_bar, job.steps, prediction, strength > 0)
+    job.denoise = lambda predict, noise: denoise(predict, job.scale * job.prepare(start) + (1 - job.scale), first, noise, alpha_bar, job.steps, prediction, strength > 0)
     if strength:
-        job.refine = lambda predict, like, images: refine(predict, images, job.randn(*like.shape).to(like), alpha_bar, strength, settings["end"], job.grey, prediction)
+        job.refine = lambda predict, like, images: refine(predict, images, job.randn(*like.shape).to(like), alpha_bar, strength, settings["end"], job.grey, prediction, job.scale)

@@ -93,7 +93,9 @@ func (c *Client) download(ctx context.Context, ref Ref, s snapshot, set FileSet)
 		return s, fmt.Errorf("the hub answers with commit %s, not %s", commit, s.commit)
 	}
 	listed := func(name string) bool { return slices.Contains(names, name) }
-	if name := set.missing(listed); name != "" {
+	if name := set.missing(listed); name != "" && listed("transformer/"+configFile) {
+		return s, errors.New("its network is a diffusion transformer (DiT), and dploda adapts U-Nets only")
+	} else if name != "" {
 		return s, fmt.Errorf("it has no %s: it is another type of model, or has pickled weights only, which are never read", name)
 	}
 	var present []string

@@ -185,4 +185,22 @@ func Dropout(notes *[]string) Reader {
 	}
 }
 
+// Within checks that the values of a key lie from least to most.
+func Within(key string, least, most int, values ...int) error {
+	for _, v := range values {
+		if v < least || v > most {
+			return fmt.Errorf("%s has %d; dploda supports %d to %d", key, v, least, most)
+		}
+	}
+	return nil
+}
+
+// Switch reads one of two names, as false and true.
+func Switch(dst *bool, off, on string) Reader {
+	return func(value json.RawMessage) error {
+		*dst = Fixed(on)(value) == nil
+		return Fixed(off, on)(value)
+	}
+}
+
 func isNull(value json.RawMessage) bool { return string(bytes.TrimSpace(value)) == "null" }

@@ -192,9 +192,7 @@ func (c *Compiled) Timestep(noise, spread float64) int {
 	if noise == 0 {
 		return -1
 	}
-	if c.Sampler.Codec.Replicate {
-		spread *= math.Sqrt(3) // the noise of three channels averages out
-	}
+	spread *= c.Sampler.Codec.NoiseGain()
 	return min(c.Sampler.Tables.TimestepOf(noise*spread), c.Times.To-1)
 }
 

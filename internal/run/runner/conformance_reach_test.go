@@ -32,7 +32,6 @@ var libraries = []string{"dataset", "dp", "internal/inputs/config", "internal/de
 
 // mayBeUnreached are the statements that no mode needs to reach, each with the reason.
 var mayBeUnreached = map[string]string{
-	"Start: a.KeepClasses(p.run.Base.Base)":                   "copies public weights",
 	"Accumulate: clear(sum)":                                  "wipes after an error",
 	"Accumulate: continue":                                    "skips a thread that got no example, which the test of other workers has",
 	"Fitted: return device.Fit(dev, spec.Workers.MicroBatch)": "depends on the config alone",

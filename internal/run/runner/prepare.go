@@ -196,7 +196,10 @@ func checkBeforeSpending(ctx context.Context, p *prepared) error {
 		return nil
 	}
 	p.obs.Stage("probe: two noiseless steps on public random images")
-	return probe(ctx, p.Plan, p.dev, p.exec.probeThreads)
+	if err := probe(ctx, p.Plan, p.dev, p.exec.probeThreads); err != nil {
+		return err
+	}
+	return checkBase(ctx, p)
 }
 
 // chooseDevices returns the device of this process, and the device types of the steps to come. The

@@ -73,7 +73,7 @@ func (r *Plan) ImageBytes() int {
 	return 2*i[0]*i[1]*i[2] + i[1] + headers
 }
 
-// Untrained samples with the adapter before any private step, where only time counts.
+// Untrained samples with the adapter before any private step.
 func (r *Plan) Untrained(dev device.Device, threads int) (g *sampler.Generator, err error) {
 	g = r.BaseGenerator(dev, r.Classes, draws.Key{}, threads)
 	g.Adapter, err = r.Generative.Start()

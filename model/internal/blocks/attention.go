@@ -7,21 +7,31 @@ import (
 
 // SelfAttention is attention over the pixels, after a group norm and with a residual connection.
 type SelfAttention struct {
-	HeadDim int // channels of a head; 0: one head over all channels
-	Groups  int
-	Eps     float64
+	HeadDim  int // channels of a head; 0: one head over all channels
+	Groups   int // 0: there is no norm
+	Eps      float64
+	Combined bool // one layer, to_qkv, gives queries, keys and values
+	NoOutput bool // no layer follows the heads
 }
 
 // Forward is an Attention.
 func (a SelfAttention) Forward(g *denoiser.Graph, place string, x device.Value) device.Value {
-	n, heads := g.B.Shape(x).C, 1
+	h, n, heads := x, g.B.Shape(x).C, 1
 	if a.HeadDim > 0 {
 		heads = n / a.HeadDim
 	}
-	h := g.GroupNorm(place+".group_norm", x, a.Groups, a.Eps, false)
-	q := g.Linear(place+".to_q", denoiser.RoleAttention, h, n)
-	k := g.Linear(place+".to_k", denoiser.RoleAttention, h, n)
-	v := g.Linear(place+".to_v", denoiser.RoleAttention, h, n)
-	h = g.Linear(place+".to_out.0", denoiser.RoleAttention, g.B.Attention(q, k, v, heads), n)
+	linear := func(layer string, out int) device.Value { return g.Linear(place+layer, denoiser.RoleAttention, h, out) }
+	if a.Groups > 0 {
+		h = g.GroupNorm(place+".group_norm", x, a.Groups, a.Eps, false)
+	}
+	if a.Combined {
+		all := linear(".to_qkv", 3*n)
+		h = g.B.Attention(g.B.Channels(all, 0, n), g.B.Channels(all, n, n), g.B.Channels(all, 2*n, n), heads)
+	} else {
+		h = g.B.Attention(linear(".to_q", n), linear(".to_k", n), linear(".to_v", n), heads)
+	}
+	if !a.NoOutput {
+		h = linear(".to_out.0", n)
+	}
 	return g.B.Add(x, h)
 }

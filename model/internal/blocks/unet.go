@@ -17,6 +17,7 @@ type UNet struct {
 	Middle      Attention // between the two residual blocks of the coarsest level; nil: nothing
 	Groups      int       // of the group norms
 	Eps         float64
+	ScaleShift  bool // see Residual
 	// DownsamplePadding 1 pads every side by one before a stride-2 convolution, 0 only the bottom and the right.
 	DownsamplePadding int
 }
@@ -26,6 +27,25 @@ type Level struct {
 	Channels int
 	Layers   int       // residual blocks on the way down; one more on the way up
 	Down, Up Attention // after each residual block of that way; nil: nothing
+	// ResidualDown halves the sides after this level with a residual block, and ResidualUp doubles them so; else a convolution does.
+	ResidualDown, ResidualUp bool
+}
+
+// Limits keep a hostile or mistyped config from asking for absurd memory.
+const (
+	MaxLevels   = 12
+	MaxSide     = 1 << 13
+	MaxChannels = 1 << 14
+	MaxLayers   = 64
+)
+
+// Predicted is how many of a network's output channels are its prediction. One with twice as many as it takes has
+// learned a variance (Nichol and Dhariwal 2021, arXiv 2102.09672), which neither our loss nor our samplers use.
+func Predicted(in, out int) int {
+	if out == 2*in {
+		return in
+	}
+	return out
 }
 
 // Attention is a block that keeps the shape of x. The places of its modules begin with place.
@@ -45,7 +65,11 @@ func (u *UNet) Forward(g *denoiser.Graph, embedding device.Value) device.Value {
 	x, skips := p.down(x)
 	x = p.up(p.middle(x), skips)
 	x = g.GroupNorm("conv_norm_out", x, u.Groups, u.Eps, true)
-	return g.Conv("conv_out", x, u.OutChannels, 3, device.Pad(1))
+	x = g.Conv("conv_out", x, u.OutChannels, 3, device.Pad(1))
+	if n := Predicted(u.Sample.C, u.OutChannels); n < u.OutChannels {
+		return g.B.Channels(x, 0, n)
+	}
+	return x
 }
 
 // down builds the way from the finest to the coarsest level. The skips are
@@ -59,7 +83,7 @@ func (p pass) down(x device.Value) (y device.Value, skips []device.Value) {
 			skips = append(skips, x)
 		}
 		if i < len(p.Levels)-1 {
-			x = p.downsample(block+".downsamplers.0", x)
+			x = p.downsample(block+".downsamplers.0", x, level)
 			skips = append(skips, x)
 		}
 	}
@@ -80,7 +104,7 @@ func (p pass) up(x device.Value, skips []device.Value) device.Value {
 			skips = skips[:last]
 		}
 		if i < len(p.Levels)-1 {
-			x = p.upsample(block+".upsamplers.0", x)
+			x = p.upsample(block+".upsamplers.0", x, level)
 		}
 	}
 	return x
@@ -88,20 +112,28 @@ func (p pass) up(x device.Value, skips []device.Value) device.Value {
 
 // layer is the j-th residual block of a block, and its attention.
 func (p pass) layer(block string, j int, x device.Value, out int, attention Attention) device.Value {
-	x = p.residual(fmt.Sprintf("%s.resnets.%d", block, j), x, out)
+	x = p.residual(fmt.Sprintf("%s.resnets.%d", block, j), x, out, nil)
 	if attention == nil {
 		return x
 	}
 	return attention(p.g, fmt.Sprintf("%s.attentions.%d", block, j), x)
 }
 
-// downsample halves both sides with a 3x3 convolution of stride 2.
-func (p pass) downsample(place string, x device.Value) device.Value {
-	c := device.Conv{Stride: 2, Top: p.DownsamplePadding, Left: p.DownsamplePadding, Bottom: 1, Right: 1}
-	return p.g.Conv(place+".conv", x, p.g.B.Shape(x).C, 3, c)
+func (p pass) residual(place string, x device.Value, out int, resample func(device.Value) device.Value) device.Value {
+	return Residual{Groups: p.Groups, Eps: p.Eps, ScaleShift: p.ScaleShift, Resample: resample}.Forward(p.g, place, x, p.temb, out)
 }
 
-// upsample doubles both sides, and convolves.
-func (p pass) upsample(place string, x device.Value) device.Value {
-	return p.g.Conv(place+".conv", p.g.B.Upsample2x(x), p.g.B.Shape(x).C, 3, device.Pad(1))
+func (p pass) downsample(place string, x device.Value, level Level) device.Value {
+	if level.ResidualDown {
+		return p.residual(place, x, level.Channels, p.g.B.AvgPool2)
+	}
+	c := device.Conv{Stride: 2, Top: p.DownsamplePadding, Left: p.DownsamplePadding, Bottom: 1, Right: 1}
+	return p.g.Conv(place+".conv", x, level.Channels, 3, c)
+}
+
+func (p pass) upsample(place string, x device.Value, level Level) device.Value {
+	if level.ResidualUp {
+		return p.residual(place, x, level.Channels, p.g.B.Upsample2x)
+	}
+	return p.g.Conv(place+".conv", p.g.B.Upsample2x(x), level.Channels, 3, device.Pad(1))
 }

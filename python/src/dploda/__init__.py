@@ -2,6 +2,7 @@
 
 from dploda import program
 from dploda.cluster import Cluster
+from dploda.monai_base import save_monai_base
 from dploda.program import Error, Interrupted, command
 from dploda.results import Agreement, Budget, DiceScore, LabelScore, Plan, Preview, Score
 from dploda.sampler import Samples
@@ -11,7 +12,7 @@ from dploda.synthesizer import Synthesizer
 
 __all__ = [
     "Agreement", "Budget", "Cluster", "Dataset", "DiceScore", "Error", "Interrupted", "LabelScore", "Plan", "Preview", "Samples", "Score", "Share",
-    "Site", "Synthesizer", "command", "run",
+    "Site", "Synthesizer", "command", "run", "save_monai_base",
 ]
 
 __version__: str

@@ -139,6 +139,8 @@ class Synthesizer:
             **options: flags of `dploda init`, such as size=64, hours=2 or unit_folder=1. method="loda" trains
                 DP-LoDA alone, as published.
         """
+        if options.get("method") == "direct":
+            raise ValueError('method="direct" trains a classifier, and no Synthesizer: write its config with `dploda init --method direct`, and run that')
         if self._on_cluster and not isinstance(images, str | os.PathLike):
             raise ValueError("images are never sent to a cluster: store them in a folder that its machines have too, and pass that folder")
         workspace = self._workspace

@@ -237,13 +237,13 @@ def starts(
 
 def denoise(
     mixture: dict[str, torch.Tensor], predict: Callable[[torch.Tensor, torch.Tensor], torch.Tensor],
-    start: Start, first: torch.Tensor, noise: torch.Tensor, alpha_bar: torch.Tensor, steps: int, prediction_type: str, clip: bool,
+    start: Start, first: torch.Tensor, noise: torch.Tensor, alpha_bar: torch.Tensor, steps: int, prediction_type: str, clip: bool, scale: float = 1,
 ) -> torch.Tensor:
     """Noises each start to its first timestep and denoises it by DDIM. noise and the result are in the network's grid."""
     unshuffle = start.values.shape[2] // noise.shape[2]
 
     def to_grid(image: torch.Tensor) -> torch.Tensor:
-        return F.pixel_unshuffle(image.expand(-1, noise.shape[1] // unshuffle**2, -1, -1), unshuffle).to(noise)
+        return F.pixel_unshuffle((scale * image + (1 - scale)).expand(-1, noise.shape[1] // unshuffle**2, -1, -1), unshuffle).to(noise)
 
     x = to_grid(start.values)
     if first[0] < 0:
@@ -259,7 +259,7 @@ def denoise(
         noisy = a * x + s * noise
         y = predict(noisy, t.to(x.device))
         x = (noisy - s * y) / a if prediction_type == "epsilon" else a * noisy - s * y
-        estimate = F.pixel_shuffle(x.clamp(-1, 1) if clip else x, unshuffle).float().cpu()
+        estimate = (F.pixel_shuffle(x.clamp(-1, 1) if clip else x, unshuffle).float().cpu() - (1 - scale)) / scale
         x = to_grid(guide(mixture, start, estimate.mean(1, keepdim=True) if start.values.shape[1] == 1 else estimate))
         noise = (noisy - a * x) / s
     return x
@@ -268,7 +268,7 @@ def denoise(
 def link(job: Any, mixture: dict[str, torch.Tensor], settings: dict[str, Any]) -> None:
     """Makes an exported pipeline start from the mixture."""
     alpha_bar, prediction = job.scheduler.alphas_cumprod, job.scheduler.config.prediction_type
-    start, first = starts(mixture, job.classes, job.randn, alpha_bar, settings["noise"], settings["end"], job.grey)
+    start, first = starts(mixture, job.classes, job.randn, alpha_bar, job.scale * settings["noise"], settings["end"], job.grey)
     job.denoise = lambda predict, noise: denoise(
-        mixture, predict, start._replace(values=job.prepare(start.values)), first, noise, alpha_bar, job.steps, prediction, not job.latent
+        mixture, predict, start._replace(values=job.prepare(start.values)), first, noise, alpha_bar, job.steps, prediction, not job.latent, job.scale
     )

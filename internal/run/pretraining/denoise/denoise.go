@@ -60,11 +60,15 @@ func Measure(ctx context.Context, base *pretrained.Base, images [][]float32, dev
 	if base.Traits.NoLabelRow {
 		class = base.PublicClasses()
 	}
+	scale := codec.Scale()
+	if codec.UnitRange { // all is measured in the network's range
+		images, codec.UnitRange = toUnitRange(images), false
+	}
 	size, grid := codec.Source().Len(), codec.Grid()
 	filter, noise := newWiener(codec.Source(), images), draws.New(draws.SeedKey(0, "denoise"))
 	var scores Scores
 	for _, level := range Levels {
-		t := tables.TimestepOf(level)
+		t := tables.TimestepOf(level * scale)
 		a, s := tables.Signal[t], tables.Noise[t]
 		noisy := make([][]float32, len(images)) // in the grid's order, before empty prototype channels
 		byBase, byFilter := make([]float64, len(images)), make([]float64, len(images))
@@ -100,9 +104,19 @@ func Measure(ctx context.Context, base *pretrained.Base, images [][]float32, dev
 		if err := runner.Forward(ctx, len(images), load, read); err != nil {
 			return nil, err
 		}
-		scores = append(scores, Score{Noise: level, Base: psnr(byBase), Filter: psnr(byFilter)})
+		scores = append(scores, Score{Noise: level, Base: psnr(byBase, 2*scale), Filter: psnr(byFilter, 2*scale)})
 	}
 	return scores, nil
+}
+
+func toUnitRange(images [][]float32) [][]float32 {
+	mapped := make([][]float32, len(images))
+	for i, image := range images {
+		for _, v := range image {
+			mapped[i] = append(mapped[i], (v+1)/2)
+		}
+	}
+	return mapped
 }
 
 // Scores has one Score for each level of noise.
@@ -124,13 +138,13 @@ func squaredError(estimate, truth []float32, pixels bool) (sum float64) {
 	return sum / float64(len(truth))
 }
 
-// psnr returns the PSNR for the mean of some squared errors, on a range of 2.
-func psnr(errors []float64) float64 {
+// psnr returns the PSNR for the mean of some squared errors, on a range of that width.
+func psnr(errors []float64, width float64) float64 {
 	var sum float64
 	for _, e := range errors {
 		sum += e
 	}
-	return 10 * math.Log10(4*float64(len(errors))/sum)
+	return 10 * math.Log10(width*width*float64(len(errors))/sum)
 }
 
 // wiener is the best linear filter for images whose DCT coefficients are uncorrelated.

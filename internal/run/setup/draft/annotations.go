@@ -28,8 +28,8 @@ func (d *draft) annotations() *config.Annotations {
 // leaveOutAnnotations is for a method that draws none.
 func (d *draft) leaveOutAnnotations() error {
 	why := "this base draws latents, or there are too many classes"
-	if d.Method == methodLoDA {
-		why = "--method loda draws none"
+	if d.Method == methodLoDA || d.Method == methodDirect {
+		why = "--method " + d.Method + " draws none"
 	}
 	if d.Known.Annotations.Asked() {
 		return terminal.Usage(problem.NotDrawn.New("the flags for masks and boxes cannot apply, since " + why + ": leave out one or the other"))

@@ -36,7 +36,7 @@ type Options struct {
 	Epsilon float64 // of the run
 	Delta   float64 // 0: chosen from the nominal size
 	Hours   float64 // that the run should take on this machine; 0: the default settings
-	Method  string  // "loda" for DP-LoDA alone; "" or "default": with the mixture and the guide
+	Method  string  // "loda" for DP-LoDA alone, "direct" for a classifier; "" or "default": with the mixture and the guide
 	// Gradients, unless 0, is how many per-example gradients fine-tuning may take, in the place of Hours.
 	Gradients int
 	Hub       Hub  // nil: the draft gets neither the encoder nor the published base unasked
@@ -153,8 +153,11 @@ func (o Options) check() error {
 	if o.Gradients != 0 && (o.Gradients < fewestMeasured || o.Hours > 0) {
 		return fmt.Errorf("--gradients must be at least %s, and cannot be given with --hours", terminal.Grouped(fewestMeasured))
 	}
-	if !slices.Contains([]string{"", config.MethodDefault, methodLoDA}, o.Method) {
-		return fmt.Errorf("--method must be default or loda, not %q", o.Method)
+	if !slices.Contains([]string{"", config.MethodDefault, methodLoDA, methodDirect}, o.Method) {
+		return fmt.Errorf("--method must be default, loda or direct, not %q", o.Method)
+	}
+	if err := o.checkDirect(); err != nil {
+		return err
 	}
 	if o.Nominal == 0 && !o.Public {
 		// A count would tell, however it is rounded, of the one image that changes it.
@@ -296,7 +299,10 @@ func (d *draft) plan() (*runplan.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	return runplan.Load(spec, spec.Base)
+	if !spec.HasBase() {
+		return runplan.New(spec, nil)
+	}
+	return runplan.New(spec, d.base)
 }
 
 // fromConfig is how a config in a folder names a path that was given here.
@@ -382,7 +388,9 @@ func (d *draft) parse() (*config.RunSpec, error) {
 	if err != nil {
 		return nil, terminal.Usage(fmt.Errorf("no config can be written for %s: %w", d.found.Folder, problem.BadConfig.Default(err)))
 	}
-	spec.Base = d.base.Source // to be found from here
+	if spec.HasBase() {
+		spec.Base = d.base.Source // to be found from here
+	}
 	spec.EncoderFolder = d.settings.EncoderFolder
 	spec.Data.PlaceBeside(d.Beside)
 	return spec, nil

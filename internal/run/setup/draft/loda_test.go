@@ -13,7 +13,7 @@ func TestLoDAAloneSuitsUnitsAndHours(t *testing.T) {
 		batch, steps, rank int
 		rate               float64
 	}{
-		{Options{Nominal: 1500, Size: 64}, 475, 200, 4, 0.0098},
+		{Options{Nominal: 1500, Size: 64}, 950, 100, 4, 0.0098},
 		{Options{Nominal: 6000, Gradients: 25_600}, 256, 100, 4, 0.02},
 		{Options{Nominal: 60_000, Hours: 1e5}, maxBatch, maxLoDASteps, 8, 0.02},
 	} {

@@ -103,9 +103,7 @@ const fullRate, fullSignal = 0.03, 5000
 
 // diffusionTime is the time at which an image has so much noise.
 func diffusionTime(r *phase.Run, maxNoise float64) (float64, error) {
-	if r.Base.Codec().Replicate {
-		maxNoise *= math.Sqrt(3) // it averages out over the channels
-	}
+	maxNoise *= r.Base.Codec().NoiseGain()
 	tables, err := r.Base.Traits.Tables()
 	if err != nil {
 		return 0, err

@@ -20,17 +20,20 @@ const maxSampleBytes = 5000 * 3 * 128 * 128
 func (d *draft) chooseSettings() error {
 	d.settings = config.RunSpec{Data: config.Data{NominalSize: d.nominal, Public: d.Public, Attributes: d.found.Attributes, Annotations: d.annotations()}, Privacy: config.Privacy{Epsilon: d.Epsilon, Delta: d.Delta}, Sites: d.sites}
 	r := d.run()
-	if d.found.Annotations != nil && !d.guided() {
+	if d.found.Annotations != nil && (!d.guided() || d.Method == methodDirect) {
 		if err := d.leaveOutAnnotations(); err != nil {
 			return err
 		}
 		return d.chooseSettings()
 	}
-	if d.Method != methodLoDA {
+	if d.Method != methodLoDA && d.Method != methodDirect {
 		d.settings.Mixture = config.DefaultMixture()
 	}
 	recommendScore(r, d.testUnits, d.grouping != dataset.Grouping{}, d.Proposal)
 	d.settings.Score = cmp.Or(d.jointScore, d.settings.Score)
+	if d.Method == methodDirect {
+		return d.chooseDirect()
+	}
 	err := setTuned(r, d.grouped())
 	d.tuned = d.settings.Clone()
 	return err
@@ -99,7 +102,7 @@ func (d *draft) fitToNoise(ctx context.Context) error {
 // fitToNoise chooses what depends on the calibrated noise of DP-SGD. plan is that of s as it stands.
 func fitToNoise(s *config.RunSpec, plan func() (*runplan.Plan, error)) error {
 	if s.Mixture == nil { // lodaAlone has its own rule for the rate
-		return nil
+		return keepSignal(s, plan)
 	}
 	r, err := plan()
 	if err != nil {

@@ -195,9 +195,13 @@ func verdictOf(row forecast.Row) string {
 
 func (d *Draft) next(path, verdict string, register bool, run string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "wrote %s: base %s, nominal %s\n", path, cmp.Or(d.BaseName, d.Spec.Base), (&phase.Run{Spec: d.Spec}).Units(d.Spec.Data.NominalSize))
+	model, images := "base "+cmp.Or(d.BaseName, d.Spec.Base), "the synthetic images"
+	if !d.Spec.HasBase() {
+		model, images = "a direct classifier", "its images"
+	}
+	fmt.Fprintf(&b, "wrote %s: %s, nominal %s\n", path, model, (&phase.Run{Spec: d.Spec}).Units(d.Spec.Data.NominalSize))
 	if i := d.Image; i[0] > 0 {
-		fmt.Fprintf(&b, "the synthetic images will be %s, %dx%d (height x width)\n", map[int]string{1: "grey", 3: "in colour"}[i[0]], i[1], i[2])
+		fmt.Fprintf(&b, "%s will be %s, %dx%d (height x width)\n", images, map[int]string{1: "grey", 3: "in colour"}[i[0]], i[1], i[2])
 	}
 	fmt.Fprintf(&b, "at ε %g: %s\n", d.Spec.Privacy.Epsilon, verdict)
 	if d.Hint != "" {
@@ -210,7 +214,7 @@ func (d *Draft) next(path, verdict string, register bool, run string) string {
 	quoted := terminal.Quote(path)
 	fmt.Fprintf(&b, "  dploda plan %s    # forecasts noise, time and memory, and spends nothing\n", quoted)
 	fmt.Fprintf(&b, "  dploda "+run+"\n", quoted)
-	if len(d.Spec.Data.ClassNames) > 1 && d.Spec.Data.Attributes == nil {
+	if d.Spec.HasBase() && len(d.Spec.Data.ClassNames) > 1 && d.Spec.Data.Attributes == nil {
 		fmt.Fprintf(&b, "\n%s\n", forecast.ConsiderDirect)
 	}
 	return b.String()

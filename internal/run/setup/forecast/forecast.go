@@ -214,6 +214,9 @@ func (f *Forecast) row(r *runplan.Plan, o Options) (Row, error) {
 	if err != nil {
 		return row, err
 	}
+	if preview != nil && preview.Admitted && RefusedForNoise(r) {
+		preview.Verdict = "the budget would do, but this run would be refused for its noise"
+	}
 	if preview != nil {
 		row.Domain = fmt.Sprintf("data domain %s: %s", preview.Name, preview.Verdict)
 	}

@@ -51,7 +51,7 @@ func judgeNoise(r *runplan.Plan, n Noise) (verdict, advice string) {
 	}
 	nearer := fmt.Sprintf("a larger finetune.batch or more finetune.steps come nearer to the best, %.2g", n.Least)
 	switch {
-	case n.Least > MaxRunNoise:
+	case n.Least > MaxRunNoise, n.Run > MaxRunNoise && batch >= nominal:
 		return Noisy, fmt.Sprintf("%s are too few for ε %g, whatever batch and steps are: the noise exceeds what they can teach; it takes about %s, or a larger ε",
 			r.Units(nominal), epsilon, terminal.Grouped(needed()))
 	case n.Step > MaxStepNoise:
@@ -127,7 +127,7 @@ func roundUp(x float64) int {
 const MinPerClass = 100
 
 // ConsiderDirect is for whoever is about to make images.
-const ConsiderDirect = "If a classifier is all you need, you can train it directly, in a fraction of the time (docs/evaluation.md#the-direct-classifier). Start with direct.kind: guide. On blood cells at ε 10, its accuracy is 97.3 %, against 87.3 % for direct.kind: cnn."
+const ConsiderDirect = "If a classifier is all you need, 'dploda init --method direct' trains it in a fraction of the time (docs/evaluation.md#the-direct-classifier). On blood cells at ε 10, its accuracy is 97.3 %."
 
 // classSignal returns the ClassSignal of the phase that decides what the images show, or 0 if DP-SGD decides that.
 func classSignal(r *runplan.Plan) (signal float64) {
@@ -137,8 +137,8 @@ func classSignal(r *runplan.Plan) (signal float64) {
 	return signal
 }
 
-// exceedsSignal reports whether the noise of a plan exceeds what the declared units can teach.
-func exceedsSignal(r *runplan.Plan) bool {
+// ExceedsSignal reports whether the noise of a plan exceeds what the declared units can teach.
+func ExceedsSignal(r *runplan.Plan) bool {
 	if signal := classSignal(r); signal > 0 {
 		return signal < minSignal
 	}
@@ -149,12 +149,12 @@ func exceedsSignal(r *runplan.Plan) bool {
 // RefusedForNoise reports whether a new run of a plan stops because its noise exceeds its signal.
 func RefusedForNoise(r *runplan.Plan) bool {
 	data := r.Spec.Data
-	return !data.Public && !data.Drawn() && !slices.Contains(data.SkipChecks, config.CheckNoise) && exceedsSignal(r)
+	return !data.Public && !data.Drawn() && !slices.Contains(data.SkipChecks, config.CheckNoise) && ExceedsSignal(r)
 }
 
 // Cautions are sentences for whoever is about to spend the budget.
 func Cautions(r *runplan.Plan) (list []string) {
-	if exceedsSignal(r) {
+	if ExceedsSignal(r) {
 		list = append(list, fmt.Sprintf(Hopeless, r.Spec.Privacy.Epsilon))
 	}
 	list = append(list, r.Notes()...)
