@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/format/terminal"
 )
 
-// identity is the run's Admit, as far as it does not depend on the domain.
+// identity returns the run's Admit, without the fields that depend on its data domain.
 func (c *Coordinator) identity() ledger.Admit {
 	id := c.opt.Run
 	admit := ledger.Admit{Run: id.ID, Domain: id.Domain, Unit: id.Unit, Spec: id.Spec, Budget: id.Budget,
@@ -23,8 +23,8 @@ func (c *Coordinator) identity() ledger.Admit {
 	return admit
 }
 
-// admit makes the run's key and admits the run to its data domain, or finds that
-// the ledger holds it as it is.
+// admit makes the run's key and admits the run to its data domain. If the ledger has the run already, it checks that
+// the run is unchanged.
 func (c *Coordinator) admit(ctx context.Context, term uint64) error {
 	if r, ok := c.ledger.fsm.run(c.run); ok {
 		return c.rejoin(ctx, r)
@@ -60,7 +60,7 @@ func (c *Coordinator) admit(ctx context.Context, term uint64) error {
 	return c.proposeAs("admit", p.admit)
 }
 
-// proposeAs proposes an entry on the head for which it was made, and on no later one.
+// proposeAs proposes an entry as it is. If the ledger's head has moved since the entry was made, the ledger refuses it.
 func (c *Coordinator) proposeAs(kind string, e ledger.Entry) error {
 	_, err := c.propose(kind, func(ledger.Hash) ledger.Entry { return e })
 	return err
@@ -104,7 +104,7 @@ func (c *Coordinator) agreeOnSecrets(ctx context.Context) error {
 	return err
 }
 
-// recallSecrets reads the run's key, from another replica if it must.
+// recallSecrets reads the run's key, and fetches it from another replica if this one lacks it.
 func (c *Coordinator) recallSecrets(ctx context.Context) (err error) {
 	switch {
 	case c.secrets != nil:
@@ -116,7 +116,7 @@ func (c *Coordinator) recallSecrets(ctx context.Context) (err error) {
 		c.secrets, err = readKey(c.opt.StateDir, c.run)
 		return err
 	}
-	// It was agreed on before the run was admitted, or carried into the cluster.
+	// The key was agreed on before the run was admitted, or was carried into the cluster.
 	if _, ok := c.store.Jobs().AgreedOn(keyFile(c.run)); !ok {
 		return fmt.Errorf("the key of run %s is on no replica: a run that was begun cannot continue without it; close it with 'dploda ledger close %[1]s' and start a new one", c.run)
 	}
@@ -173,22 +173,21 @@ func errOtherImages(run ledger.RunID) error {
 	return fmt.Errorf("the images are not those that run %s was admitted with; restore the data folder, or start a new run", run)
 }
 
-// placement is a run that its domain allows, and what must be settled before it
-// is admitted. Its entries follow one another and the ledger as place saw it: where a run
-// was admitted or images attached meanwhile, they are refused with ledger.ErrStale.
+// A placement holds the entries that admit a run to a domain that allows it. They form a chain from the ledger's head
+// as place saw it. If another entry has come in since, the ledger refuses them with ledger.ErrStale.
 type placement struct {
 	admit ledger.Admit
-	// register opens a new cohort, or the domain of a run on public images, unless it was opened by
-	// a process that ended before Admit.
+	// register opens a new cohort, or the domain of a run on public images. It is nil if neither is needed, or if a
+	// process that ended before its Admit has done that already.
 	register *ledger.Register
-	// attach makes the images part of the domain; their tags are durable before.
+	// attach makes the images part of the domain. Their tags must be durable first.
 	attach *ledger.Attach
 	store  *tags.Store
 	sorted []tags.Tag
 }
 
-// place finds the run's domain and version, and tries on a copy of the ledger
-// whether the domain allows it: a run that it refuses leaves nothing behind.
+// place finds the run's domain and version. It tries the entries on a copy of the ledger, so that a refused run leaves
+// nothing behind.
 func (c *Coordinator) place(ctx context.Context, a ledger.Admit) (*placement, error) {
 	trial, err := ledger.Replay(c.ledger.fsm.events())
 	if err != nil {
@@ -229,11 +228,12 @@ func (c *Coordinator) place(ctx context.Context, a ledger.Admit) (*placement, er
 	return p, nil
 }
 
-// findVersion compares the images with those of every domain. Images of another
-// domain are refused; how many they have in common is told to nobody. Every run attaches a
-// version of its own, under its own id, also of images that the domain knows: were one
-// attached only where an image came or went, the ledger, and the number of its entries in
-// each statement, would tell that somebody was there once.
+// findVersion compares the images with those of every domain. It refuses images of another domain, without saying how
+// many are shared.
+//
+// Every run attaches a version of its own, under the run's id, even if the domain knows all its images. If a version
+// were attached only when an image came or went, the ledger, and the number of its entries in each statement, would
+// reveal that change.
 func (p *placement) findVersion(ctx context.Context, view ledger.View, c *Coordinator) error {
 	o := c.opt
 	owner, known := view.Domain(p.admit.Domain)
@@ -245,7 +245,7 @@ func (p *placement) findVersion(ctx context.Context, view ledger.View, c *Coordi
 	case !o.Run.Public && known && owner.Register.Public:
 		return fmt.Errorf("data domain %q is of images declared public; these are private (data.public)", p.admit.Domain)
 	case !o.Run.Public && !known:
-		// Each command names its ledger: DPLODA_CLUSTER may name another one.
+		// The advice names the ledger explicitly, since DPLODA_CLUSTER may point to another one.
 		first, _ := domain.SplitCohort(p.admit.Domain)
 		register := o.Run.Unit.Registration(first)
 		if o.Store != nil {
@@ -288,7 +288,7 @@ func (p *placement) findVersion(ctx context.Context, view ledger.View, c *Coordi
 				return p.store.Overlap(errShared(d.Register.Domain, o.Run.Public), other)
 			case v == own && !slices.Equal(tags.Images(other), tags.Images(p.sorted)):
 				return errOtherImages(p.admit.Run)
-			case v == own: // by a process that ended before Admit
+			case v == own: // attached by a process that ended before its Admit
 				attached = true
 			}
 		}
@@ -324,8 +324,7 @@ func errShared(domain string, public bool) error {
 	return fmt.Errorf("some of the images belong to data domain %q; charge the run to it with privacy.domain: %[1]s, or take them out", domain)
 }
 
-// settle makes the tags durable and brings the domain's own entries into the
-// ledger.
+// settle makes the tags durable, and proposes the placement's Register and Attach.
 func (p *placement) settle(ctx context.Context, c *Coordinator, term uint64) error {
 	if p.register != nil {
 		if err := c.proposeAs("register", *p.register); err != nil {

@@ -14,8 +14,8 @@ func (s *Store) PutPublic(ctx context.Context, b []byte) error {
 	return deposedBy(s.files.PutPublic(ctx, term, b))
 }
 
-// HoldPublic returns which of the files with these hashes this replica, which must
-// lead, lacks. If it lacks none, a quorum has and keeps them for an hour.
+// HoldPublic returns the indices of the hashes whose files this replica lacks. It must be the leader. If it lacks none,
+// a quorum has the files and keeps them for an hour.
 func (s *Store) HoldPublic(ctx context.Context, hashes [][32]byte) (lacking []int, err error) {
 	term, leads := s.Leads()
 	if !leads {
@@ -30,8 +30,8 @@ func (s *Store) FetchPublic(ctx context.Context, hash [32]byte) ([]byte, error) 
 	return s.files.FetchPublic(ctx, hash)
 }
 
-// KeepPublic removes the public files of this replica for which keep is false and
-// that nobody asked to hold for an hour.
+// KeepPublic removes this replica's public files for which keep is false, unless HoldPublic has asked for them in the
+// last hour.
 func (s *Store) KeepPublic(keep func(hash [32]byte) bool) error {
 	return s.files.KeepPublic(keep)
 }

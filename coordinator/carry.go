@@ -27,22 +27,20 @@ import (
 
 // Origin is a site without a cluster, whose ledger becomes that of a new cluster.
 type Origin struct {
-	State string // its state folder, which no process uses
-	// Identities are private/identity.json of the run folders of runs that are to go
-	// on in the cluster.
+	State string // the site's state folder; no process may be using it
+	// Identities holds the private/identity.json of each run that is to continue in the cluster.
 	Identities map[jobs.ID][]byte
 }
 
 const (
-	// carriedFile in a site's state folder says that its ledger went on elsewhere.
+	// carriedFile in a site's state folder says that its ledger was carried into a cluster.
 	carriedFile = "carried"
-	// partialFolder takes the name of ledgerFolder when the site is carried whole.
+	// partialFolder is renamed to ledgerFolder once the whole site has been carried.
 	partialFolder = ledgerFolder + ".partial"
 )
 
-// carried is what carriedFile holds. The replica's id is random: a coordinator
-// whose disk was wiped is not the one that the ledger was given to, and does not get
-// it a second time without what that one spent.
+// carried is the content of carriedFile. The replica's id is random. A coordinator whose disk was wiped therefore has
+// another id, and cannot get the ledger a second time, without the charges made in between.
 type carried struct {
 	Cluster string `json:"cluster"`
 	Replica string `json:"replica"`
@@ -54,8 +52,8 @@ func (m carried) String() string {
 	return fmt.Sprintf("cluster %s by coordinator %s", m.Cluster, replica.Name(raft.ServerID(m.Replica)))
 }
 
-// readCarried returns the mark of a state folder, nil if there is none. One that
-// cannot be read is an error: the folder was carried, who knows where.
+// readCarried returns a state folder's carriedFile, or nil if there is none. A damaged file is an error, since it still
+// shows that the ledger was carried somewhere.
 func readCarried(stateDir string) (*carried, error) {
 	file := filepath.Join(stateDir, carriedFile)
 	b, err := os.ReadFile(file)
@@ -82,7 +80,7 @@ func RefuseCarried(stateDir string) error {
 	return fmt.Errorf("the ledger in %s was carried into %v and goes on there alone: use the cluster, with 'dploda submit' or --cluster, or give another folder with --state; if that coordinator was never ready, start it again by the same command", stateDir, m)
 }
 
-// refusePartial refuses the state folder into which a site was not carried whole.
+// refusePartial refuses a state folder into which a site has been carried only in part.
 func refusePartial(stateDir string) error {
 	if _, err := os.Stat(filepath.Join(stateDir, partialFolder)); err != nil {
 		return nil
@@ -98,15 +96,14 @@ type migration struct {
 	address   raft.ServerAddress
 	events    [][]byte
 	view      ledger.View
-	agreed    []jobs.Agree // what the cluster has to know of files
+	agreed    []jobs.Agree // the hashes of the copied private files, for the cluster's log
 	interrupt func(step string) error
 }
 
-// carry makes the ledger of c.From that of the new cluster, with all that belongs
-// to it. First the site is marked, then its ledger gets a place where it can be
-// spent: a crash in between leaves neither, and the same command goes on. At last
-// the runs' secrets are destroyed where they were. It does nothing where all that
-// was done before.
+// carry makes the ledger of c.From, with its keys, tags and checkpoints, the ledger of the new cluster. It first marks
+// the site as carried, and only then makes the cluster's ledger usable. After a crash in between neither can spend, and
+// the same command continues. Last it destroys the runs' secrets at the site. If all this was done before, it does
+// nothing.
 func carry(stateDir string, c *Cluster) error {
 	mig := &migration{from: *c.From, to: stateDir, cluster: c, address: raft.ServerAddress(c.Port.RaftLayer().Addr().String()), interrupt: c.interrupt}
 	if mig.interrupt == nil {
@@ -141,14 +138,14 @@ func carry(stateDir string, c *Cluster) error {
 	return mig.found(id)
 }
 
-// wasCarried refuses to bring a second ledger to one that is there.
+// wasCarried is called if the coordinator has a ledger already. It returns an error unless that ledger is the site's.
 func (mig *migration) wasCarried() error {
 	id, err := replica.ReadOrMakeID(filepath.Join(mig.to, ledgerFolder), mig.cluster.Name)
 	if err != nil {
 		return err
 	}
 	if _, err := os.Stat(mig.from.State); errors.Is(err, fs.ErrNotExist) {
-		return nil // it is not needed any more
+		return nil // the site's folder was removed after it was carried
 	}
 	if m, err := readCarried(mig.from.State); err != nil {
 		return err
@@ -158,7 +155,7 @@ func (mig *migration) wasCarried() error {
 	return fmt.Errorf("%s holds a cluster's ledger already, and that in %s is another one: two ledgers cannot be merged; start this coordinator without --from-site, and go on with the other ledger where it is", mig.to, mig.from.State)
 }
 
-// checkPlaces refuses what cannot be carried, and where nothing can be carried to.
+// checkPlaces refuses a source that is no site's state folder, and a target that cannot take it.
 func (mig *migration) checkPlaces() error {
 	dir := filepath.Join(mig.from.State, ledgerFolder)
 	if replica.HasID(dir) {
@@ -173,7 +170,7 @@ func (mig *migration) checkPlaces() error {
 		}
 	}
 	if _, err := os.Stat(filepath.Join(mig.to, partialFolder)); err == nil {
-		return nil // the same was begun before
+		return nil // an earlier attempt at the same migration
 	}
 	for _, name := range []string{ledgerFolder, "runs", "domains", "jobs", tagsKey, carriedFile} {
 		if _, err := os.Stat(filepath.Join(mig.to, name)); err == nil {
@@ -183,8 +180,8 @@ func (mig *migration) checkPlaces() error {
 	return nil
 }
 
-// read reads the site's ledger, entry by entry verified, and refuses one that
-// forgot something or was given to another coordinator.
+// read reads the site's ledger and verifies every entry. It refuses a ledger that was rolled back, or carried to
+// another coordinator.
 func (mig *migration) read() (err error) {
 	if mig.events, err = readLog(filepath.Join(mig.from.State, ledgerFolder)); err != nil {
 		return err
@@ -212,8 +209,8 @@ func (mig *migration) read() (err error) {
 	return nil
 }
 
-// mark gives the site's ledger to this coordinator, whose id it returns, and to
-// nobody else.
+// mark writes carriedFile, which assigns the site's ledger to this coordinator and no other. It returns the
+// coordinator's id.
 func (mig *migration) mark() (raft.ServerID, error) {
 	partial := filepath.Join(mig.to, partialFolder)
 	if err := replica.CheckCluster(partial, mig.cluster.Cluster); err != nil {
@@ -236,14 +233,14 @@ func (mig *migration) mark() (raft.ServerID, error) {
 	return id, mig.interrupt("marked")
 }
 
-// copyFiles brings the key and the tags of the site's images, and of the runs that
-// are not at their end the secrets and files, and notes which these are.
+// copyFiles copies the key and the tags of the site's images, and the secrets and files of its unfinished runs. It
+// lists in mig.agreed the files that the cluster's log must name.
 func (mig *migration) copyFiles() error {
 	if err := mig.copyPrivate(tagsKey); err != nil {
 		return err
 	}
 	for _, v := range versionsOf(mig.view) {
-		// Of a version that a process did not come to confirm the tags lie beside.
+		// If a process ended before it confirmed a version, the tags are still in the pending file.
 		for _, name := range []string{tagsPath(v), tagsPath(v) + tagsPending} {
 			if err := mig.copyFile(name); err != nil {
 				return err
@@ -291,7 +288,7 @@ func (mig *migration) copyRun(r ledger.RunView) error {
 				if err := mig.copyFile(name); err != nil {
 					return err
 				}
-				if where == files.checkpointsPath && slices.Contains(newestOf(refs), ref) { // a base is fetched with what continues it
+				if where == files.checkpointsPath && slices.Contains(newestOf(refs), ref) { // an older checkpoint is fetched with the one that continues it
 					mig.agreed = append(mig.agreed, jobs.Agree{Path: path.Join(where, ref.Label), Hash: ref.Hash})
 				}
 			}
@@ -342,8 +339,8 @@ func (mig *migration) copyFile(name string) error {
 	return disk.SyncFolder(filepath.Dir(mig.there(name)))
 }
 
-// found makes the cluster's log of the site's ledger and what must be known of its
-// files, reads it back and gives it its name.
+// found founds the cluster: it writes a raft log of the site's ledger and mig.agreed, reads that back, and renames
+// partialFolder to ledgerFolder.
 func (mig *migration) found(id raft.ServerID) error {
 	partial := filepath.Join(mig.to, partialFolder)
 	// The previous release might skip entries of this ledger, and forget what they spent.
@@ -385,8 +382,7 @@ func (mig *migration) found(id raft.ServerID) error {
 	return mig.dropSecrets()
 }
 
-// dropSecrets destroys the runs' secrets where they were: the cluster will destroy
-// its own, and knows of no others.
+// dropSecrets destroys the runs' secrets in the site's folder. The cluster destroys only its own copies.
 func (mig *migration) dropSecrets() error {
 	paths, err := filepath.Glob(filepath.Join(mig.from.State, "*.key"))
 	if err != nil {
@@ -404,8 +400,8 @@ func (mig *migration) dropSecrets() error {
 	return nil
 }
 
-// carriedCheckpoints are those of a run that was carried into the cluster: they lay
-// on one disk, and whoever needs them fetches them by these names.
+// carriedCheckpoints returns the checkpoints of a run that was carried into the cluster. Only one replica has them at
+// first, and the others fetch them by these names.
 func (s *Store) carriedCheckpoints(run ledger.RunID, phase string) (refs []checkpoint.Ref) {
 	where := path.Join("runs", run.String(), phase, "checkpoints") + "/"
 	for _, a := range s.Jobs().Agreed {
@@ -416,14 +412,14 @@ func (s *Store) carriedCheckpoints(run ledger.RunID, phase string) (refs []check
 	return refs
 }
 
-// Began reports whether the ledger knows the run, by this config.
+// Began reports whether the ledger has admitted the run with this config.
 func (s *Store) Began(run jobs.ID, config jobs.Hash) bool {
 	r, ok := s.View().Run(ledger.RunID(run))
 	return ok && r.Admit.Spec == ledger.Hash(config)
 }
 
-// unknownVersion refuses a ledger that does not know a version of data whose tags
-// lie on this disk: it under-counts.
+// unknownVersion refuses a ledger that lacks a version of data whose tags are on this disk. Such a ledger was rolled
+// back, and counts too little ε.
 func unknownVersion(stateDir string, view ledger.View) error {
 	var known [][16]byte
 	for _, v := range versionsOf(view) {

@@ -12,8 +12,8 @@ import (
 	"github.com/dploda/dploda/internal/format/jsonfile"
 )
 
-// keptCheckpoints: if the newest is found damaged, the one before it and the
-// noised sums committed since then lead to the same state.
+// keptCheckpoints is 2 so that, if the newest is damaged, the one before it and the noised sums committed since lead to
+// the same state.
 const keptCheckpoints = 2
 
 // defaultLeastContinued is the size of ledger and training curve below which a checkpoint always holds them whole.
@@ -25,7 +25,7 @@ const defaultLeastContinued = 256 << 10
 type checkpointWriter struct {
 	files    *phaseFiles
 	least    int    // Options.leastContinued
-	exported []byte // the ledger's first entries
+	exported []byte // the export of the ledger's first w.entries entries
 	entries  int
 	bases    [keptCheckpoints]checkpointBase
 	turn     int
@@ -39,7 +39,8 @@ type checkpointBase struct {
 	written int
 }
 
-// publish makes c durable on a majority of replicas. mayContinue says that all of them can read a continued file.
+// publish makes c durable on a majority of replicas. mayContinue reports whether all replicas can read a checkpoint
+// that continues another.
 func (w *checkpointWriter) publish(ctx context.Context, term uint64, c Checkpoint, mayContinue func() bool) (checkpoint.Ref, error) {
 	if w.exported == nil {
 		w.exported = ledger.Export(nil)
@@ -83,7 +84,7 @@ func sizeOf(sections []checkpoint.Section) (size int) {
 	return size
 }
 
-// checkpoint reads one, from other replicas if it must.
+// checkpoint reads a checkpoint, and fetches it from other replicas if this one lacks it.
 func (f *phaseFiles) checkpoint(ctx context.Context, ref checkpoint.Ref) (c Checkpoint, err error) {
 	get := func(ref checkpoint.Ref) ([]checkpoint.Section, error) {
 		return f.get(ctx, f.checkpoints, f.checkpointsPath, ref)
@@ -116,8 +117,8 @@ func (f *phaseFiles) summarize(ref checkpoint.Ref, sections []checkpoint.Section
 	}
 }
 
-// retain removes the checkpoints but the newest ones and their bases, and the noised sums that
-// the oldest of the newest covers, but for so many of the last.
+// retain removes all checkpoints except the newest keptCheckpoints and their bases. It also removes the noised sums
+// that the oldest of these newest covers. The sums of the newest commits always stay; last says how many.
 func (f *phaseFiles) retain(commits []commit, last int, open *ledger.OpenPlan) error {
 	here, err := f.checkpoints.List()
 	if err != nil || len(here) == 0 {

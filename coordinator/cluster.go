@@ -26,11 +26,11 @@ import (
 
 // Cluster says how a replica is one of several.
 type Cluster struct {
-	Name    string // of its certificate
-	Cluster string // likewise
+	Name    string // as in its certificate
+	Cluster string // as in its certificate
 	Port    *peer.Port
 	Init    bool            // begin a new cluster, if there is no log yet
-	From    *Origin         // of the new cluster's ledger; nil: it begins empty
+	From    *Origin         // the site whose ledger a new cluster takes over; nil: it begins empty
 	Timings replica.Timings // zero: the recommended ones
 	id      raft.ServerID
 	// interrupt, in tests, is called at every step of carrying a site; its error ends
@@ -53,7 +53,7 @@ func OpenReplica(stateDir string, logger *slog.Logger, c Cluster) (*Store, error
 	if err == nil {
 		err = refusePartial(stateDir)
 	}
-	if err == nil && c.Init { // else the others have the ledger
+	if err == nil && c.Init { // a replica that joins gets the ledger from the others
 		if err = refuseLost(stateDir); err != nil {
 			err = fmt.Errorf("%w; or, where other coordinators of its cluster are left, start this one with --join and without --init", err)
 		}
@@ -79,8 +79,8 @@ func OpenReplica(stateDir string, logger *slog.Logger, c Cluster) (*Store, error
 	return s, nil
 }
 
-// refuseAlone refuses the state folder of a site without a cluster: its log is of
-// one replica for ever, and a new log would begin with an empty ledger. See carry.
+// refuseAlone refuses to open the state folder of a site without a cluster as a replica. Its raft log can never have a
+// second replica, and a new log would begin with an empty ledger. See carry.
 func refuseAlone(stateDir string) error {
 	dir := filepath.Join(stateDir, ledgerFolder)
 	if !replica.HasLog(dir) || replica.HasID(dir) {
@@ -100,15 +100,15 @@ func refuseReplica(stateDir string) error {
 // Handler answers other replicas below /replica/; see blobs.Node.
 func (s *Store) Handler() http.Handler { return s.files.Handler() }
 
-// Node is this replica of the log.
+// Node returns this replica's raft node.
 func (s *Store) Node() *replica.Node { return s.ledger.node }
 
 // Leads reports whether this replica leads, as far as it knows, and in which
 // term: only an accepted proposal proves it.
 func (s *Store) Leads() (term uint64, leading bool) { return s.ledger.leads() }
 
-// WhileLeading is ctx until this replica does not lead in this term any more. The
-// caller calls stop.
+// WhileLeading returns a context that ends with ctx, or when this replica stops leading in term. The caller must call
+// stop.
 func (s *Store) WhileLeading(ctx context.Context, term uint64) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
@@ -132,27 +132,24 @@ func (s *Store) WhileLeading(ctx context.Context, term uint64) (_ context.Contex
 	}
 }
 
-// Watch returns a channel that is closed at the next change of what is replicated
-// or of who leads.
+// Watch returns a channel that is closed at the next change of the ledger, the jobs or the leader.
 func (s *Store) Watch() <-chan struct{} { return s.ledger.fsm.watch() }
 
-// Jobs is the cluster's state beside the ledger.
+// Jobs returns the cluster's replicated state other than the ledger.
 func (s *Store) Jobs() jobs.View { return s.ledger.fsm.jobsView() }
 
-// ProposeJob proposes an entry of the cluster's. ErrDeposed says that it was
-// certainly not taken.
+// ProposeJob proposes an entry about the cluster's jobs. ErrDeposed says that it was certainly not accepted.
 func (s *Store) ProposeJob(e jobs.Entry) (jobs.Answer, error) { return s.ledger.proposeJob(e) }
 
 // Replicas shares files with the other replicas.
 func (s *Store) Replicas() Replicas { return s.replicas }
 
-// Barrier waits until this replica, which must lead, knows all that was accepted.
+// Barrier waits until this replica has applied every accepted entry. It must be the leader.
 func (s *Store) Barrier() error { return s.ledger.barrier() }
 
-// Agree returns the content of a private file that is the same on all replicas.
-// The one that leads makes it if there is none; the first whose hash is in the
-// log is the one, whatever leaders made in between. Content is random or holds
-// something random: its hash tells nothing.
+// Agree returns the content of a private file that is the same on all replicas. If there is none, the leader calls
+// make. If several leaders made one, the first hash in the log counts. The content must include something random, so
+// that its hash reveals nothing.
 func (s *Store) Agree(ctx context.Context, path string, make func() ([]byte, error)) ([]byte, error) {
 	for {
 		changed := s.Watch()
@@ -179,9 +176,9 @@ func (s *Store) Agree(ctx context.Context, path string, make func() ([]byte, err
 	}
 }
 
-// MayHaveMoved reports that an error of ProposeJob, or of what is done while
-// leading, is no failure: another replica may lead now, or the entry may have been
-// taken. Whoever can repeat it looks again.
+// MayHaveMoved reports whether an error of ProposeJob, or of other work of a leader, may be only a change of leader:
+// another replica may lead now, or the entry may have been accepted after all. The caller should look at the state
+// again, and retry.
 func MayHaveMoved(err error) bool {
 	return errors.Is(err, ErrDeposed) || errors.Is(err, replica.ErrUnknown)
 }
@@ -204,8 +201,8 @@ func (s *Store) propose(ctx context.Context, term uint64, path string, make func
 	return err
 }
 
-// private reads a private file, from another replica if this one has none or
-// one that was not agreed on.
+// private reads a private file. It fetches the file from another replica if this one lacks it, or has one with another
+// hash.
 func (s *Store) private(ctx context.Context, path string, hash jobs.Hash) ([]byte, error) {
 	local := filepath.Join(s.stateDir, filepath.FromSlash(path))
 	lacks := lacking{store: s}
@@ -216,7 +213,7 @@ func (s *Store) private(ctx context.Context, path string, hash jobs.Hash) ([]byt
 		}
 		missing := s.replicas.FetchPrivate(ctx, path, hash)
 		if missing == nil {
-			// A leader of before may have put another there again.
+			// A former leader may have overwritten it meanwhile, so check the hash again.
 			if content, err := readAgreed(local, hash); content != nil || err != nil {
 				return content, err
 			}
@@ -231,7 +228,7 @@ func (s *Store) private(ctx context.Context, path string, hash jobs.Hash) ([]byt
 	}
 }
 
-// readAgreed returns nil if the file is not there or is another one.
+// readAgreed returns nil if the file is missing or has another hash.
 func readAgreed(local string, hash jobs.Hash) ([]byte, error) {
 	content, err := os.ReadFile(local)
 	switch {
@@ -249,8 +246,8 @@ func readAgreed(local string, hash jobs.Hash) ([]byte, error) {
 // tagsKey is where package tags keeps the key of the images' tags.
 const tagsKey = "site.key"
 
-// KeyTags makes the key of the images' tags, if there is none: who has it when he reads images need
-// not read them once more for their tags.
+// KeyTags makes the key of the images' tags, if there is none. With the key at hand, the tags are computed while the
+// images are first read, which saves a second pass.
 func (s *Store) KeyTags(ctx context.Context) error {
 	if err := s.shareTags(ctx); err != nil {
 		return err
@@ -259,7 +256,7 @@ func (s *Store) KeyTags(ctx context.Context) error {
 	return err
 }
 
-// shareTags brings the key and the tags of these versions here.
+// shareTags fetches the key of the tags, and the tags of these versions, to this replica.
 func (s *Store) shareTags(ctx context.Context, versions ...ledger.VersionID) error {
 	if s.ledger.single {
 		return nil
@@ -268,12 +265,12 @@ func (s *Store) shareTags(ctx context.Context, versions ...ledger.VersionID) err
 		return err
 	}
 	for _, v := range versions {
-		_ = s.fetchTags(ctx, v) // what is missing in the end, package tags says
+		_ = s.fetchTags(ctx, v) // package tags reports a file that is still missing
 	}
 	return nil
 }
 
-// Names of package tags' files of one version.
+// tagsPending ends the name of a version's tags until the ledger has attached the version.
 const tagsPending = ".pending"
 
 func tagsPath(v ledger.VersionID) string { return "domains/" + v.String() + ".tags" }
@@ -291,7 +288,7 @@ func (s *Store) publishTags(ctx context.Context, term uint64, v ledger.VersionID
 	return s.replicas.PublishPrivate(ctx, term, path, content)
 }
 
-// namedCheckpoints are those that the log names, oldest first.
+// namedCheckpoints returns the checkpoints that the log names, oldest first.
 func (s *Store) namedCheckpoints(run ledger.RunID, phase string) (refs []checkpoint.Ref) {
 	refs = s.carriedCheckpoints(run, phase)
 	for _, j := range s.Jobs().Jobs {
@@ -305,7 +302,7 @@ func (s *Store) namedCheckpoints(run ledger.RunID, phase string) (refs []checkpo
 	return refs
 }
 
-// nameCheckpoint puts a checkpoint's name into the log, where the run is a job.
+// nameCheckpoint puts a checkpoint's name into the log, if the run is a cluster's job.
 func (s *Store) nameCheckpoint(run ledger.RunID, p Position, ref checkpoint.Ref, size int) error {
 	for _, j := range s.Jobs().Jobs {
 		if j.Run != jobs.ID(run) {
@@ -319,13 +316,13 @@ func (s *Store) nameCheckpoint(run ledger.RunID, p Position, ref checkpoint.Ref,
 }
 
 const (
-	// How long a replica that lacks a file waits before it asks again.
+	// followAgain is how long a replica that lacks a file waits before it asks again.
 	followAgain = time.Second
-	// How long one that has lost its majority waits before it looks who leads.
+	// leadAgain is how long a leader that has lost its majority waits before it checks who leads.
 	leadAgain = 20 * time.Millisecond
 )
 
-// pause waits for d or for ctx's end, which is its error.
+// pause waits for d. If ctx ends first, it returns ErrStopped with ctx's error.
 func pause(ctx context.Context, d time.Duration) error {
 	if err := clock.Sleep(ctx, d); err != nil {
 		return fmt.Errorf("%w: %w", ErrStopped, err)

@@ -23,22 +23,21 @@ type Coordinator struct {
 	store   *Store
 	ledger  *raftLedger            // the site's
 	secrets *secrets               // nil once the run is complete, and until this replica leads
-	sites   sites.Adder            // likewise, and in a run of one site
-	workers map[string]core.Joined // as they said last
+	sites   sites.Adder            // nil as long as secrets is, and in a run of one site
+	workers map[string]core.Joined // what each worker last announced
 	starts  uint64                 // phases begun by this process; part of generation numbers
 
 	// checkpointEvery is Options.CheckpointEvery, or less: see keepInterval.
 	checkpointEvery int
 
-	computedOn string // what this process led the run on last
+	computedOn string // the arithmetic on which this process last led the run
 
 	indexing sync.Mutex
 	indexes  map[string]*commitIndex // by phase
 }
 
-// Open opens the site, if its owner has not, and admits the run if the ledger does
-// not know it yet; a replica that does not lead waits until the leader has. ctx
-// is not kept.
+// Open opens the site's ledger, unless Options.Store has it open, and admits the run if the ledger does not know it
+// yet. A follower waits until the leader has admitted it. ctx is not kept.
 func Open(ctx context.Context, o Options) (_ *Coordinator, err error) {
 	if err := o.defaults(); err != nil {
 		return nil, err
@@ -61,14 +60,14 @@ func Open(ctx context.Context, o Options) (_ *Coordinator, err error) {
 	return c, c.enter(ctx)
 }
 
-// enter brings the run into the ledger, or finds that it is there as it is.
+// enter has the run admitted, or checks that the ledger has it unchanged.
 func (c *Coordinator) enter(ctx context.Context) error {
 	for {
 		changed := c.store.Watch()
 		term, leading := c.ledger.leads()
 		if leading {
 			err := c.enterLeading(ctx, term)
-			overtaken := errors.Is(err, ledger.ErrStale) // what admit found out does not hold any more
+			overtaken := errors.Is(err, ledger.ErrStale) // another entry came first, so admit must look again
 			if !overtaken && (c.ledger.single || !MayHaveMoved(err)) {
 				return err
 			}
@@ -104,8 +103,8 @@ func (c *Coordinator) enterLeading(ctx context.Context, term uint64) error {
 	return c.recallSecrets(ctx)
 }
 
-// checkFiles compares what lies on disk with the ledger, which is current, before
-// anything is added to it.
+// checkFiles refuses a ledger that knows less than the files on this disk show. It needs a current ledger, and runs
+// before anything is added to it.
 func (c *Coordinator) checkFiles() error {
 	view := c.ledger.fsm.view()
 	known := map[string]bool{}
@@ -147,14 +146,12 @@ func (c *Coordinator) unknownRun() error {
 	return fmt.Errorf("the ledger in %s does not know run %s, which was begun: a run cannot continue without its ledger, for what it spent is not known; give the right directory with --state or start a new run", c.opt.StateDir, c.run)
 }
 
-// Run takes the run through the phases given, which follow on one another and
-// on the completed ones; a completed phase's learner is brought to its final
-// state. A closed run takes no step: its learners are brought to the state after
-// their last Commit. observe may be nil; it is called from Run's goroutine.
+// Run takes the run through the given phases, which must follow the completed ones in order. For a phase that is
+// complete, it only brings the learner to its final state. A closed run takes no step: its learners are brought to the
+// state after their last Commit. observe may be nil; it is called from Run's goroutine.
 //
-// When ctx ends, an uncharged step is abandoned, a charged one is finished, a
-// checkpoint is written and Run returns ctx's error with ErrStopped. After any
-// other error what is in memory may be ahead of the ledger: close the
+// When ctx ends, an uncharged step is abandoned, a charged one is finished, a checkpoint is written and Run returns
+// ctx's error with ErrStopped. After any other error the state in memory may be ahead of the ledger: close the
 // Coordinator and open it again.
 func (c *Coordinator) Run(ctx context.Context, phases []Phase, observe func(Progress)) error {
 	if observe == nil {
@@ -190,9 +187,8 @@ func (c *Coordinator) runPhase(ctx context.Context, p Phase, observe func(Progre
 	return s.run(ctx)
 }
 
-// propose proposes what make builds on the ledger's head. The answer's own
-// error, a refusal, is returned as the state machine gave it; any other error
-// is an errUnknown, or ErrDeposed if the entry is certainly not in the ledger.
+// propose proposes the entry that make builds on the ledger's head. A refusal is returned as the state machine gave it.
+// ErrDeposed says that the entry is certainly not in the ledger, and any other error is an errUnknown.
 func (c *Coordinator) propose(kind string, make func(prev ledger.Hash) ledger.Entry) (ledger.Answer, error) {
 	if err := c.arrow("before " + kind); err != nil {
 		return ledger.Answer{}, err
@@ -215,7 +211,7 @@ type errUnknown struct{ error }
 
 func (e errUnknown) Unwrap() error { return e.error }
 
-// errCrash ends a process's work at an arrow, in tests.
+// errCrash simulates a crash in tests; see Options.arrow.
 type errCrash struct{ error }
 
 func (e errCrash) Unwrap() error { return e.error }
@@ -237,7 +233,7 @@ func (c *Coordinator) Ledger() ledger.View { return c.ledger.fsm.view() }
 // verification. They must not be changed.
 func (c *Coordinator) Events() [][]byte { return c.ledger.fsm.events() }
 
-// Charged returns how many charges of a phase there were when its step, counted from 1, was committed.
+// Charged returns how many charges a phase had when the given step, counted from 1, was committed.
 func (c *Coordinator) Charged(phase string, step int) int { return c.commits(phase)[step-1].Charges }
 
 // Export returns the ledger as one file's content; see ledger.Import.

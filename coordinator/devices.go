@@ -9,19 +9,20 @@ import (
 	"github.com/dploda/dploda/internal/fleet"
 )
 
-// A run may go on on another kind of device than before: after a stop, or when a cluster's
-// workers are others. Two kinds round the same contribution differently, so one sum must come
-// from one of them, or be split by the kinds' own coins. That holds because the kinds belong to a
-// fleet, and a fleet to one core: with another fleet the coordinator leads anew, and an open Plan
-// that has no charge keeps its nonce and its sample, of which nothing is kept that was computed.
+// A run may continue on another device type: after a stop, or when a cluster's workers change. Two types round the same
+// contribution differently, so a sum must come from one type, or be split among types by the examples' own coins (see
+// internal/core/kinds.go).
+//
+// That holds because the types belong to a fleet, and a fleet to one core. With a new fleet the coordinator begins a
+// new core. An open Plan without a charge then keeps its nonce and its sample, but nothing that was computed for it.
 
-// ComputedOn are the kinds of device that a run's newest Plan names; none before the first.
+// ComputedOn returns the device types that a run's newest Plan names; none before the first Plan.
 func (s *Store) ComputedOn(run [16]byte) []string {
 	r, _ := s.ledger.fsm.run(run)
 	return ledger.KindsOf(r.Arithmetic)
 }
 
-// computeOn takes over on what the fleet computes, and tells the core.
+// computeOn records the fleet's device types, and puts them into the core's config.
 func (s *privatePhase) computeOn(cfg *core.Config) error {
 	s.arithmetic, s.kinds = s.c.opt.Arithmetic, s.c.opt.Kinds
 	if f, ok := s.Fleet.(fleet.Changing); ok && ledger.Arithmetic(f.Kinds()) != s.arithmetic {
@@ -35,14 +36,14 @@ func (s *privatePhase) computeOn(cfg *core.Config) error {
 		s.mixes = s.kinds == nil && f.Mixes()
 		cfg.Mixes, cfg.Lanes = s.mixes, f.Lanes
 	}
-	if s.mixes { // each step has its own
+	if s.mixes { // each step has its own arithmetic
 		s.arithmetic = cmp.Or(s.view().Arithmetic, s.arithmetic)
 	}
 	s.noteKinds()
 	return nil
 }
 
-// noteKinds says so if the run was computed on something else before.
+// noteKinds tells the user if the run was computed on other device types before.
 func (s *privatePhase) noteKinds() {
 	before := cmp.Or(s.c.computedOn, s.view().Arithmetic)
 	if s.c.computedOn = s.arithmetic; before != "" && before != s.arithmetic {

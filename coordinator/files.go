@@ -20,7 +20,7 @@ type phaseFiles struct {
 	sumsPath          string
 	checkpointsPath   string
 	checkpoints, sums *checkpoint.Store
-	summaries         map[checkpoint.Ref]summary // of the private checkpoints here that were seen
+	summaries         map[checkpoint.Ref]summary // of the private checkpoints on this disk that have been read
 }
 
 func runFolder(stateDir string, run ledger.RunID) string {
@@ -48,7 +48,7 @@ const (
 	noisedSection = "noised sum" // int32, little-endian
 )
 
-// origin is where a noised sum leads on from.
+// origin is the step and the state to which a noised sum applies.
 type origin struct {
 	step  uint64
 	state ledger.Hash
@@ -60,7 +60,7 @@ type stepSum struct {
 	values []int32
 }
 
-// sections has the values under the name given, and may share their memory.
+// sections encodes the sum, with its values in the section called name. The result may share their memory.
 func (s stepSum) sections(name string) []checkpoint.Section {
 	return []checkpoint.Section{
 		{Name: fromSection, Data: append(binary.BigEndian.AppendUint64(nil, s.from.step), s.from.state[:]...)}, {Name: name, Data: floatbits.View(s.values)},
@@ -92,14 +92,14 @@ func sumSections(open ledger.OpenPlan, noised []int32) []checkpoint.Section {
 	return append(ids, stepSum{origin{open.Plan.Step, open.Plan.State}, noised}.sections(noisedSection)...)
 }
 
-// publishSum makes a noised sum durable on a majority of replicas, which come to the
-// same state as this one.
+// publishSum makes a noised sum durable on a majority of replicas. A replica counts only if the sum does not lead it to
+// another state than the one that to returns.
 func (f *phaseFiles) publishSum(ctx context.Context, term uint64, charge ledger.ChargeID, sections []checkpoint.Section, to func() []byte) (ledger.Hash, error) {
 	ref, err := f.replicas.Publish(ctx, term, f.sumsPath, charge.String(), sections, to)
 	return ref.Hash, err
 }
 
-// noisedSum is a file's content.
+// noisedSum is the content of a noised sum's file.
 type noisedSum struct {
 	plan   ledger.PlanID
 	charge ledger.ChargeID
@@ -121,8 +121,8 @@ func readSum(sections []checkpoint.Section) (n noisedSum, err error) {
 	return noisedSum{ledger.PlanID(p), ledger.ChargeID(c), sum}, nil
 }
 
-// sum reads one noised sum, from another replica if it must, and compares it
-// with what the ledger says it is.
+// sum reads one noised sum, from another replica if necessary, and checks it against the ledger's hash, Plan and
+// charge.
 func (f *phaseFiles) sum(ctx context.Context, blob ledger.Hash, planID ledger.PlanID, charge ledger.ChargeID) ([]int32, error) {
 	ref := checkpoint.Ref{Label: charge.String(), Hash: blob}
 	sections, err := f.get(ctx, f.sums, f.sumsPath, ref)
@@ -181,8 +181,8 @@ func (f *phaseFiles) findSum(ctx context.Context, term uint64, planID ledger.Pla
 	return nil, nil, nil
 }
 
-// checkSums refuses a ledger that does not know a charge whose noised sum lies
-// on this disk: it under-counts.
+// checkSums refuses a ledger that lacks a charge whose noised sum is on this disk. Such a ledger was rolled back, and
+// counts too little ε.
 func (f *phaseFiles) checkSums(known map[string]bool, stateDir string) error {
 	refs, err := f.sums.List()
 	if err != nil {

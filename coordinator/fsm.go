@@ -13,15 +13,15 @@ import (
 	"github.com/dploda/dploda/internal/replica/peer"
 )
 
-// fsm is the ledger's machine under raft, and beside it that of the cluster's jobs. Apply's result reaches only the
-// proposer's own future: a replayed charge's receipt goes nowhere, and is not
-// live, for nobody has claimed it in this process.
+// fsm is raft's state machine: the ledger and the cluster's jobs. Apply's result reaches only the proposer's own
+// future. So when a charge is replayed, its receipt goes nowhere and never becomes live, since nobody in this process
+// claims it.
 type fsm struct {
 	mu      sync.Mutex
 	machine ledger.Machine
 	jobs    jobs.Machine
 	changed chan struct{}   // closed and replaced at every change
-	others  *peer.RaftLayer // the other replicas; nil alone
+	others  *peer.RaftLayer // the other replicas; nil outside a cluster
 }
 
 func newFSM() *fsm { return &fsm{changed: make(chan struct{})} }

@@ -14,7 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/network/sites"
 )
 
-// connect follows recallSecrets.
+// connect connects to the other sites of a joint run. It needs the key that recallSecrets reads.
 func (c *Coordinator) connect() (err error) {
 	if c.opt.Joint != nil && c.sites == nil {
 		c.sites, err = c.opt.Joint.Connect(c.secrets.key)
@@ -22,9 +22,9 @@ func (c *Coordinator) connect() (err error) {
 	return err
 }
 
-// round binds a position's masks to the agreement and to all that the site has learnt so far.
-// Sites that were told different totals thus add up to nothing. The state of a parallel phase is left out: it names
-// the site's own classifier, whose bits depend on its device, and no total changes what the phase computes next.
+// round binds a position's masks to the agreement and to all that the site has learnt so far. If two sites were told
+// different totals, their masks therefore do not cancel. The state of a parallel phase is left out: it includes the
+// site's own classifier, whose bits depend on the site's device, and no total changes what such a phase computes next.
 func round(run ledger.RunView, at sites.Position, state ledger.Hash) sites.Round {
 	b := append([]byte("dploda round 1\n"), run.Admit.Roster.Agreement[:]...)
 	if int(at.Phase) < len(run.Phases) && run.Phases[at.Phase].Mechanism.Parallel {
@@ -39,13 +39,13 @@ func round(run ledger.RunView, at sites.Position, state ledger.Hash) sites.Round
 	return sites.Round{Position: at, Without: sites.Set(run.Without), State: sha256.Sum256(append(b, state[:]...))}
 }
 
-// position returns the position of the step that follows so many commits of a phase.
+// position returns the position of a phase's next step, after the given number of commits.
 func position(phase, commits int) sites.Position {
 	return sites.Position{Phase: uint8(phase), Step: uint32(commits) + 1}
 }
 
-// meet comes before a leader's first Plan. Nothing of a phase is charged until all remaining sites have
-// arrived at it in the same state, and none of them knows of shares of this site that its ledger lacks.
+// meet waits for the other sites before a leader's first Plan. Nothing of a phase is charged until all remaining sites
+// have reached it in the same state, and none of them has seen a share of this site that this site's ledger lacks.
 func (s *privatePhase) meet() (ended bool, _ error) {
 	if err := s.store.RequireLogVersion(); err != nil {
 		return false, s.deposedOr(err)
@@ -69,18 +69,18 @@ func (s *privatePhase) meet() (ended bool, _ error) {
 			return s.ended(err)
 		}
 	}
-	exchanges := view.Open != nil && (view.Open.Sent || view.Open.Stale) // and compares the standings in that
+	exchanges := view.Open != nil && (view.Open.Sent || view.Open.Stale) // the exchange then compares the sites' standings
 	if exchanges || p.Commits == p.Mechanism.Steps || p.Short() {
 		return false, nil
 	}
 	return false, s.meetOthers()
 }
 
-// lingering is how long a site that has the last total stays for those that have not said so.
-// They need it only if the relay restarts, and may have left themselves if it has.
+// lingering is how long a site that has the last total waits for the other sites to confirm that they have it too. They
+// need this site only if the relay restarts, and in that case they may have left already.
 const lingering = 15 * time.Minute
 
-// part comes before the last joint phase is complete, and so before the keys are destroyed.
+// part waits for the other sites before the last joint phase is complete, and so before the keys are destroyed.
 func (s *privatePhase) part() error {
 	if phases := s.view().Phases; s.index+1 < len(phases) && phases[s.index+1].Mechanism.Joint() {
 		return nil
@@ -116,7 +116,8 @@ func (s *privatePhase) barrier(ctx context.Context, phase int) error {
 	})
 }
 
-// exchange takes a Plan that has its Send one stage further: to its attempt, or from there to the total of all sites.
+// exchange advances a Plan that has its Send by one stage: it agrees on the attempt or, if that is done, gets the total
+// of all sites.
 func (s *privatePhase) exchange(e core.Exchange) ([]core.Event, error) {
 	open := e.Plan
 	if s.masked != open.Charge { // an earlier leader may have stored the total
@@ -208,7 +209,7 @@ func (s *privatePhase) earlier(at sites.Position) (state [32]byte, total []int32
 	c := s.c.commits(p.Mechanism.Phase)[at.Step-1]
 	files, err := openPhaseFiles(s.store.replicas, s.c.run, p.Mechanism.Phase)
 	if err == nil {
-		total, _ = files.sum(s.Tenure, c.Blob, c.Plan, c.Charge) // without it the other site waits, and says for whom
+		total, _ = files.sum(s.Tenure, c.Blob, c.Plan, c.Charge) // if the file is gone, the other site waits and says for whom
 	}
 	return round(view, at, c.PrevState).State, total
 }
@@ -220,7 +221,7 @@ func (s *privatePhase) aboutSites(note string) {
 	}
 }
 
-// wait lets do wait for the other sites as long as this replica leads, and is not asked to stop.
+// wait calls do, which waits for the other sites. It cancels do when ctx ends or this replica stops leading.
 func (s *privatePhase) wait(ctx context.Context, do func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -239,7 +240,8 @@ func (s *privatePhase) wait(ctx context.Context, do func(context.Context) error)
 	return fmt.Errorf("%w: %w", ErrStopped, s.stop.Err())
 }
 
-// ended tells the user if err says that another site has ended the phase, and else returns it.
+// ended reports whether err says that another site has ended the phase, and then tells the user. It returns any other
+// error unchanged.
 func (s *privatePhase) ended(err error) (bool, error) {
 	end, ok := errors.AsType[*sites.EndedError](err)
 	if !ok {

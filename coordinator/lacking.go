@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// absent is a file that this replica lacks, or has damaged, and that no replica in
-// reach has whole. It may come into reach.
+// absent is the error for a file that this replica lacks or has damaged, and that no reachable replica has whole. A
+// replica that has it may come back.
 type absent struct {
 	what  string
 	cause error
@@ -20,24 +20,23 @@ func (a absent) Error() string {
 func (a absent) Unwrap() error { return a.cause }
 
 const (
-	// A leader that lacks a file asks again for so long, and then lets another
-	// replica lead, which may have it, or reach one that has. If none can go on the
-	// lead comes back, and they take turns ever more slowly.
+	// A leader that lacks a file keeps asking for firstTurn. Then it lets another replica lead, which may have the file
+	// or reach one that has. If none can go on, the lead comes back, and each turn is twice as long, up to longestTurn.
 	firstTurn   = 2 * time.Second
 	longestTurn = time.Minute
 	giveUpLead  = 5 * time.Second
 )
 
-// lacking is what a replica that lacks a file does about it.
+// lacking holds the state of a replica that waits for a missing file.
 type lacking struct {
 	store *Store
-	since time.Time // of this term
+	since time.Time // when this leader's turn began
 	term  uint64
 	turn  time.Duration
 }
 
-// wait waits until it is time to ask again, and hands the leadership over when it is
-// time for that. rest is how to wait.
+// wait waits, by calling rest, until it is time to ask for the file again. If this replica's turn is over, it hands the
+// leadership over.
 func (l *lacking) wait(ctx context.Context, cause error, rest func(context.Context) error) error {
 	if term, leading := l.store.Leads(); leading {
 		if l.turn == 0 {
@@ -57,6 +56,6 @@ func (l *lacking) wait(ctx context.Context, cause error, rest func(context.Conte
 	return rest(ctx)
 }
 
-// others reports whether there is a replica to ask, or to hand the lead to. Without
-// one a file that is missing stays so.
+// others reports whether there is another replica to ask, or to hand the lead to. Without one, a missing file stays
+// missing.
 func (s *Store) others() bool { return s.inCluster() && len(s.Node().Servers()) > 1 }

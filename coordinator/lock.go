@@ -30,7 +30,7 @@ func lockDirectory(dir string) (*disk.Lock, error) {
 	return lock, nil
 }
 
-// notLocked says why a state directory is not taken.
+// notLocked explains why a state directory could not be locked.
 func notLocked(dir, holder string, err error) error {
 	if errors.Is(err, disk.ErrLocked) {
 		return fmt.Errorf("the state directory %s %w (pid %s); wait until it ends or choose another with --state", dir, ErrInUse, holder)

@@ -11,10 +11,10 @@ import (
 	"github.com/dploda/dploda/internal/replica/peer"
 )
 
-// A replica of the previous release would skip an entry that only this one knows, and then judge
-// charges by another state than the others. So the leader first raises the version of the log, once
-// all replicas can read it. A replica refuses those that cannot from the moment at which it stores
-// that entry, which is before anybody could receive or vote on what follows.
+// A replica of the previous release would skip an entry that only this release knows, and then judge charges by another
+// state than the other replicas. So the leader first raises the log's version, once all replicas can read the new one.
+// A replica that has stored that entry refuses peers that cannot read it, before they could receive or vote on any
+// later entry.
 
 // versionedLog tells the peers of a Requirement before it stores one.
 type versionedLog struct {
@@ -46,8 +46,8 @@ func checkRequirements(dir string, requirements []jobs.Requirement, peers *peer.
 	return nil
 }
 
-// goneAfter is how long a silent replica holds up a new version of the log. If it comes back later,
-// it is refused until it is upgraded.
+// goneAfter is how long an unreachable replica can delay a new version of the log. If it comes back later, it is
+// refused until it is upgraded.
 const goneAfter = 10 * time.Minute
 
 // LogIsCurrent reports whether the log may hold everything that this program writes.

@@ -19,10 +19,10 @@ import (
 // replicatedPhase is a phase that all replicas of a site carry out together.
 type replicatedPhase interface {
 	driver.Interpreter
-	// keepUp brings the learner as far as this replica knows, and reports whether that is the end.
+	// keepUp brings the learner up to date with what this replica knows, and reports whether the phase is done.
 	keepUp(ctx context.Context, leading bool) (done bool, err error)
-	// readPushed reads a sum that is durable here already. take follows the leader by it, and
-	// answers with the state that it leads to, or nil if it cannot tell.
+	// readPushed parses a sum that the leader has pushed, and that is durable here. The returned function applies the
+	// sum and returns the hash of the new state, or nil if the learner is not ready for it.
 	readPushed([]checkpoint.Section) (take func() ([]byte, error), err error)
 	// retain removes the files that the newest checkpoints cover.
 	retain() error
@@ -33,7 +33,7 @@ type replicatedPhase interface {
 	stepDown()
 }
 
-// phaseLoop leads or follows a phase, as raft has it.
+// phaseLoop leads a phase while this replica is raft's leader, and else follows it.
 type phaseLoop struct {
 	driver.Driver
 	phase    replicatedPhase
@@ -42,7 +42,7 @@ type phaseLoop struct {
 	learner  Learner
 	hasher   hasher
 	observe  func(Progress)
-	reported int    // steps that were observed
+	reported int    // the last step that was passed to observe
 	term     uint64 // in which this replica leads, or led last
 }
 
@@ -83,8 +83,8 @@ func (l *phaseLoop) run(ctx context.Context) error {
 	}
 }
 
-// lead takes the phase to its end while this replica leads. It returns ErrDeposed if that
-// ends before, and neither done nor an error if an earlier leader has left nothing to do.
+// lead takes the phase to its end while this replica leads. It returns ErrDeposed if the leadership ends first. It
+// returns false and no error if an earlier leader has left nothing to do.
 func (l *phaseLoop) lead(ctx context.Context, term uint64) (done bool, err error) {
 	tenure, end := l.store.WhileLeading(context.WithoutCancel(ctx), term)
 	defer end()
@@ -106,12 +106,12 @@ func (l *phaseLoop) lead(ctx context.Context, term uint64) (done bool, err error
 	return err == nil, err
 }
 
-// firstGeneration is above every generation of earlier terms, and of earlier starts in this
-// one: workers ignore lower ones.
+// firstGeneration returns a number above every generation of earlier terms, and of earlier starts in this term. Workers
+// ignore generations lower than one that they have seen.
 func (l *phaseLoop) firstGeneration(start uint64) uint64 { return l.term<<40 | start<<24 }
 
-// beforeRetry waits until a leader that did not come to the end may look again who leads.
-// It returns a cause that no waiting mends.
+// beforeRetry is called when lead has returned before the phase's end. It waits until it is worth checking again who
+// leads. If waiting cannot mend the cause, it returns the cause.
 func (l *phaseLoop) beforeRetry(ctx context.Context, lacks *lacking, cause error) error {
 	var file absent
 	switch {
@@ -128,15 +128,15 @@ func (l *phaseLoop) beforeRetry(ctx context.Context, lacks *lacking, cause error
 	return pause(ctx, leadAgain)
 }
 
-// Deposed reports that the term is over in which this replica led. What it knows of the
-// log is out of date then, also where it leads again.
+// Deposed reports whether the term in which this replica led is over. What it knows of the log is then out of date,
+// even if it leads again in a later term.
 func (l *phaseLoop) Deposed() bool {
 	term, leading := l.store.Leads()
 	return !leading || term != l.term
 }
 
-// deposedOr is ErrDeposed if that term is over or may be, and else err: what a leader did not
-// see of its successors looks like damage to it.
+// deposedOr returns ErrDeposed if this replica's term is or may be over, and else err. To a deposed leader, the work of
+// its successors can look like damage.
 func (l *phaseLoop) deposedOr(err error) error {
 	switch {
 	case err == nil, errors.Is(err, ErrDeposed), errors.As(err, new(errCrash)):
@@ -146,8 +146,8 @@ func (l *phaseLoop) deposedOr(err error) error {
 	return err
 }
 
-// follow waits for the next thing that happens: a change of the log or of who
-// leads, which the caller looks at, or something that the leader published.
+// follow waits for the next event. It applies a sum that the leader has published, and leaves a change of the log or of
+// the leader to the caller.
 func (l *phaseLoop) follow(ctx context.Context, changed <-chan struct{}) (err error) {
 	l.reportStep()
 	select {
@@ -163,8 +163,8 @@ func (l *phaseLoop) follow(ctx context.Context, changed <-chan struct{}) (err er
 	return err
 }
 
-// waitToFollow waits before the next attempt to come to where the log is.
-// What the leader publishes meanwhile is durable here and counts.
+// waitToFollow waits before a follower's next attempt to catch up. A sum that the leader publishes meanwhile is not
+// applied, but is stored here and counts toward the majority.
 func (l *phaseLoop) waitToFollow(ctx context.Context) error {
 	again := time.After(followAgain)
 	for {
@@ -186,7 +186,7 @@ func (l *phaseLoop) reportStep() {
 	}
 }
 
-// tell adds to a phase's progress what all phases have, and has it observed.
+// tell fills in the fields of Progress that all phases share, and passes it to observe.
 func (l *phaseLoop) tell(p Progress) {
 	p.Phase, p.Step, p.Idle = l.Name, l.Applied, l.Idle
 	if l.Fleet != nil {
@@ -213,13 +213,13 @@ func (l *phaseLoop) learn(step uint64, sum []int32) error {
 	return err
 }
 
-// publisher makes a sum durable on a majority of the replicas and returns its hash. These must
-// come to the state that want waits for: nil if the learner failed here.
+// A publisher makes a sum durable on a majority of the replicas, and returns its hash. The replicas must reach the
+// state that want returns. want waits for this replica's learner, and returns nil if that failed.
 type publisher func(want func() []byte) (ledger.Hash, error)
 
-// replicate learns from the sum of a charge while it is published.
+// replicate applies the sum of a charge to the learner while it publishes the sum.
 func (l *phaseLoop) replicate(charge ledger.ChargeID, learn func() error, publish publisher) ([]core.Event, error) {
-	var state ledger.Hash // want may be called when the learner has gone on
+	var state ledger.Hash // a copy, since want may be called after the learner has gone on
 	var failed error
 	var learning sync.WaitGroup
 	learning.Go(func() {

@@ -1,12 +1,10 @@
-// Package coordinator takes a run through its phases: it keeps the ledger in
-// raft on disk, gives the steps to a fleet of workers, adds the noise and hands
-// the noised sums to the phase's learner. The decisions are core's; this
-// package does raft, disk, keys and the fleet.
+// Package coordinator takes a run through its phases. It keeps the ledger in raft on disk, gives the steps to a fleet
+// of workers, adds the noise and hands the noised sums to the phase's learner. Package internal/core makes the
+// decisions; this package does raft, disk, keys and the fleet.
 //
-// Whatever happens to the process, opening the same state directory again and
-// running the same phases continues: the ledger says what was spent and
-// released, a checkpoint and the noised sums committed after it rebuild the
-// learner, and its hash must be the ledger's.
+// After any crash, open the same state directory and run the same phases to continue. The ledger says what was spent
+// and released. A checkpoint and the noised sums committed after it rebuild the learner, whose hash must match the
+// ledger's.
 package coordinator
 
 import (
@@ -22,31 +20,28 @@ import (
 	"github.com/dploda/dploda/internal/network/sites"
 )
 
-// RunIdentity is what Admit freezes: the ledger refuses to continue the run
-// under another one.
+// RunIdentity is what the ledger records when it admits a run. It refuses to continue the run if any of that changes.
 type RunIdentity struct {
 	ID     ledger.RunID
 	Domain string      // registered data domain that is charged; "" if Public
 	Public bool        // the images are declared public: the run gets a domain of its own
 	Unit   ledger.Unit // what the run protects
-	// Adjacency is that of the run's own budget; the domain's must be the same.
+	// Adjacency is the adjacency for which the run's budget holds. The domain must have the same.
 	Adjacency ledger.Adjacency // default AddRemove
 	Spec      ledger.Hash
 	Budget    ledger.Budget // Unlimited in test mode
 	Phases    []plan.Mechanism
 	Roster    *ledger.Roster // of a run with joint phases
-	// Declared is the nominal number of all units, where the phases take a share of them.
+	// Declared is data.nominal_size, the declared number of all units. The phases may sample from only some of them.
 	Declared int64
-	// Tags returns the tags of the run's images under a key, in ascending order.
-	// Public images are only asked for theirs where private ones are known. The
-	// error, for which nothing is admitted, names no image.
+	// Tags returns the tags of the run's images under a key, in ascending order. For public images it is called only if
+	// the ledger knows private ones. If it fails, the run is not admitted; its error must name no image.
 	Tags func(key []byte) ([]tags.Tag, error)
-	// Likenesses returns, in ascending order, those of the images as other programs may have saved
-	// them. It is asked once, before a run is admitted beside another domain's images; nil: only Tags
-	// are compared.
+	// Likenesses returns, in ascending order, the tags that the images would have if other programs had saved them. It
+	// is called once, before admission, if another domain has images. If it is nil, only Tags are compared.
 	Likenesses func(key []byte) ([]tags.Tag, error)
-	// UnitNames returns the names that the data give to the run's units, of which only tags are kept;
-	// nil: they have none.
+	// UnitNames returns the names of the run's units, such as patient ids; only their tags are stored. It is nil if
+	// they have no names.
 	UnitNames func() ([]string, error)
 	// Settings are kept beside the tags, for later cohorts to inherit.
 	Settings []byte
@@ -61,24 +56,22 @@ type Options struct {
 	// Resume says that the run folder knows the run as admitted. If the ledger
 	// does not, Open refuses: what was spent is not known.
 	Resume bool
-	// Keep, if set, makes durable what the run will be recognised by. It is called once
-	// the run is known to be allowed, before anything of it is in the ledger.
+	// Keep, if set, stores the run's identity durably. It is called once the domain is known to allow the run, and
+	// before any entry of the run is in the ledger.
 	Keep func() error
 	// Store is the replicated ledger that this process keeps open. Nil: Open opens
 	// the one in StateDir, alone, and Close closes it.
 	Store *Store
-	// Fleet returns the workers of a term in which this replica leads; see Only.
-	// Their owner closes them, and may have others take their place in the same term
-	// (fleet.Changing). Without any, released steps are replayed and no other is taken.
+	// Fleet returns the workers of a term in which this replica leads; see Only. The caller closes them, and may
+	// replace them within a term (fleet.Changing). If Fleet is nil, released steps are replayed and no new step is
+	// taken.
 	Fleet func(term uint64) (fleet.Fleet, error)
-	// Arithmetic is what the fleet computes on (ledger.Arithmetic), unless it says so itself
-	// (fleet.Changing).
+	// Arithmetic names the fleet's device types (see ledger.Arithmetic). A fleet.Changing reports its own instead.
 	Arithmetic string
-	// Kinds has, for a run on several kinds of device, how fast a worker of each is
-	// declared to be against the others.
+	// Kinds has the declared relative speed of a worker of each device type, for a run on several types.
 	Kinds map[string]float64
-	// Retake, if set, makes durable that a Plan which names another arithmetic is computed on
-	// this one. It is called before that, and may be again; ctx ends with the leader's term.
+	// Retake, if set, records durably that a step is computed on arithmetic although its Plan names another. It is
+	// called before the step is computed, and perhaps more than once. ctx ends with the leader's term.
 	Retake func(ctx context.Context, arithmetic string) error
 	// Joint is set for a run with a Roster.
 	Joint *sites.Joint
@@ -88,10 +81,10 @@ type Options struct {
 	Logger          *slog.Logger // default: none
 	MinWorkers      int          // below it the run waits; default 1
 	MaxFailures     int          // failed attempts of one step after which the run stops; default 5
-	CheckpointEvery int          // charges that may follow a checkpoint; default 20; a run that goes on keeps a shorter one, and logs that
+	CheckpointEvery int          // the most charges between checkpoints; default 20; a resumed run keeps an earlier, shorter interval
 
-	// arrow, in tests, is called at every arrow of the protocol; its error ends
-	// the process's work there as a crash would.
+	// arrow is called in tests at each named point of the protocol, such as "before release". An error from it ends the
+	// work there, as a crash would.
 	arrow func(name string) error
 	// wrapLog and fault, in tests, put a failing disk under the ledger and under
 	// checkpoints and noised sums.
@@ -137,8 +130,7 @@ func (o *Options) defaults() error {
 	return nil
 }
 
-// Only is the fleet of a coordinator that is the only replica: the same in every
-// term.
+// Only returns an Options.Fleet that gives the same fleet in every term, for a coordinator without replicas.
 func Only(f fleet.Fleet) func(term uint64) (fleet.Fleet, error) {
 	return func(uint64) (fleet.Fleet, error) { return f, nil }
 }
@@ -159,7 +151,7 @@ type Learner interface {
 	UnmarshalState([]byte) error
 }
 
-// Piecewise is what a Learner with a large state may have, so that no step copies the state to hash it.
+// Piecewise is an optional interface of a Learner with a large state, so that no step copies the state to hash it.
 type Piecewise interface {
 	// StatePieces are MarshalState's bytes in pieces, which are valid until the learner changes.
 	StatePieces() [][]byte
@@ -169,7 +161,7 @@ type Piecewise interface {
 type Phase struct {
 	Mechanism plan.Mechanism // as in RunIdentity.Phases
 	Learner   Learner        // in its initial state; Run restores a later one
-	Examples  int            // ids 0 … Examples-1 toss coins; private
+	Examples  int            // the number of units from which a step samples; private
 }
 
 // Progress is what a person may watch: released and planned values only.
@@ -183,8 +175,8 @@ type Progress struct {
 
 	Idle bool // too few workers are ready: nothing is computed
 
-	// Committed is how many of Step are certainly those that the ledger names: a sum may come to
-	// nothing with its leader, and be made again.
+	// Committed is the number of steps that the ledger certainly has. It can be Step-1, since the last sum may be lost
+	// with its leader and be made again.
 	Committed int
 }
 

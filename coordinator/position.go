@@ -37,18 +37,18 @@ const (
 	eventsSection   = "ledger" // ledger.Export up to the position
 )
 
-// Tensors is what a Learner may have beside Learner: sections that others can
-// read, such as the released parameters in safetensors. Their names end in the
-// format's usual extension. One that ends in .jsonl should only grow, and is then not stored whole every time.
+// Tensors is an optional interface of a Learner. It adds sections to checkpoints that other programs can read, such as
+// the released parameters in safetensors. A section's name ends in its format's usual extension. A .jsonl section
+// should only grow, and is then not stored whole every time.
 type Tensors interface {
 	Tensors() ([]checkpoint.Section, error)
 }
 
-// Recaller is what a Learner may have beside Tensors, where it remembers more than Apply
-// depends on.
+// Recaller is an optional interface of a Learner that has Tensors, and that remembers more than Apply depends on, such
+// as a training curve.
 type Recaller interface {
-	// Recall takes what Tensors gave with the state that the learner has just taken, maybe in
-	// an earlier version.
+	// Recall is called after UnmarshalState, with the sections that Tensors returned for the same checkpoint. An
+	// earlier version of dploda may have written them.
 	Recall([]checkpoint.Section) error
 }
 
@@ -61,16 +61,15 @@ type Position struct {
 	State   string `json:"state"`
 	Entries int    `json:"ledger_entries"`
 	Head    string `json:"ledger_head"`
-	// Every is the most charges that may have followed when nothing newer than this
-	// checkpoint was made.
+	// Every is the checkpoint interval: at most this many charges can have followed this checkpoint before a newer one
+	// was made.
 	Every int `json:"charges_may_follow"`
 }
 
 func (p Position) mark() core.Mark { return core.Mark{Commits: p.Commits, Charges: p.Charges} }
 
-// Checkpoint is a checkpoint file's content: enough for new machines to go on
-// from, beside the run's images and, for later phases, the last checkpoints of
-// earlier ones.
+// Checkpoint is the content of a checkpoint's file. New machines can continue a run from it, given the run's images and
+// the last checkpoint of each earlier phase.
 type Checkpoint struct {
 	Position Position
 	Learner  []byte // its SHA-256 hash is Position.State
@@ -83,7 +82,7 @@ func EncodeCheckpoint(c Checkpoint) ([]checkpoint.Section, error) {
 	return c.sections(ledger.Export(c.Events))
 }
 
-// sections are those of c's file, given the export of its events.
+// sections returns the sections of c's file, given the export of its events.
 func (c Checkpoint) sections(exported []byte) ([]checkpoint.Section, error) {
 	b, err := json.Marshal(c.Position)
 	return append([]checkpoint.Section{

@@ -13,9 +13,9 @@ import (
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
-// SweepKeys destroys what is left here of secrets of runs that are over: of a run
-// that was closed, or of one whose end this replica has missed. It returns these
-// runs: their secrets are not here, and nothing brings them back.
+// SweepKeys destroys this replica's secrets of runs that are closed or complete, for example of a run whose end this
+// replica has missed. It returns all such runs. Their secrets are gone from this replica, and nothing fetches them
+// again.
 func (s *Store) SweepKeys() (over []jobs.ID, err error) {
 	for _, r := range s.View().Runs {
 		if !r.Complete() && !r.Closed {
@@ -29,11 +29,14 @@ func (s *Store) SweepKeys() (over []jobs.ID, err error) {
 	return over, nil
 }
 
-// Gather brings the files here that all replicas should have: the key and the tags of
-// the site's images, the secrets and identities of runs that go on, and what those
-// need that were carried into the cluster and have not gone on yet. Of a site that
-// was carried all that lay on one disk. What is on no replica in reach is an error;
-// asking again later may help. It is for one goroutine.
+// Gather fetches the files that all replicas should have:
+//
+//   - the key and the tags of the site's images,
+//   - the secrets and identities of unfinished runs, and
+//   - the checkpoints and sums of runs that were carried into the cluster and have not continued yet.
+//
+// After a site was carried, only one replica has these. A file that no reachable replica has is an error; a later call
+// may succeed. Only one goroutine may call Gather.
 func (s *Store) Gather(ctx context.Context) error {
 	needed := map[string]bool{tagsKey: true}
 	var missing []error
@@ -62,9 +65,8 @@ func (s *Store) Gather(ctx context.Context) error {
 	return nil
 }
 
-// gatherCarried brings the checkpoints of a run that was carried, and the noised sums
-// since the oldest of them, once. When the run has gone on, newer ones take their
-// place.
+// gatherCarried fetches, once, the checkpoints of a carried run and the noised sums since the oldest of them. Once the
+// run has continued, newer checkpoints make that unnecessary.
 func (s *Store) gatherCarried(ctx context.Context, r ledger.RunView) error {
 	run := r.Admit.Run
 	j, _ := s.Jobs().Job(jobs.ID(run)) // a job's run has its id
@@ -102,7 +104,7 @@ func (s *Store) gatherCarried(ctx context.Context, r ledger.RunView) error {
 	return nil
 }
 
-// fetchTags brings the tags of a version here, if they are not.
+// fetchTags fetches the tags of a version, unless this replica has them.
 func (s *Store) fetchTags(ctx context.Context, v ledger.VersionID) error {
 	name := tagsPath(v)
 	if disk.Exists(s.stateDir, name) || disk.Exists(s.stateDir, name+tagsPending) {
@@ -115,7 +117,7 @@ func (s *Store) fetchTags(ctx context.Context, v ledger.VersionID) error {
 	return err
 }
 
-// identityPath is where the cluster's jobs keep what a run is.
+// identityPath is the path of a run's rundir.Identity in a replica's state folder.
 func identityPath(run ledger.RunID) string {
 	return path.Join("jobs", jobs.ID(run).String(), "identity.json")
 }

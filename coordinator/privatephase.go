@@ -20,23 +20,23 @@ type privatePhase struct {
 	phaseLoop
 	c         *Coordinator
 	mechanism plan.Mechanism // as admitted
-	drawn     plan.Mechanism // that of the noise: in a joint phase among the sites that remain
+	drawn     plan.Mechanism // the mechanism of the noise; in a joint phase, for the sites that remain
 	index     int            // among the run's phases
 	examples  int
 	writer    checkpointWriter
 	shares    *phaseFiles // nil unless the phase is joint
 
-	initial []byte          // of the learner
-	known   bool            // state and applied say what the learner holds
-	ahead   ledger.ChargeID // of the last sum applied, if its Commit may not be in the ledger
+	initial []byte          // the learner's initial state
+	known   bool            // State and Applied describe what the learner holds
+	ahead   ledger.ChargeID // the charge of the last sum applied, if its Commit may not be in the ledger
 	mark    core.Mark       // of the checkpoint that the learner was rebuilt from
 
-	// Of a term in which this replica leads.
+	// The remaining fields are set only while this replica leads.
 	arithmetic string             // of the fleet
-	kinds      map[string]float64 // of the fleet, with their declared speeds; nil if there is one
+	kinds      map[string]float64 // the fleet's device types and their declared speeds; nil if there is one type
 	mixes      bool               // the core chooses the kinds of each step
 	plan       ledger.PlanID      // of the newest generation
-	sum        *noise.ExactSum    // likewise
+	sum        *noise.ExactSum    // of the newest generation
 	receipt    ledger.ChargeReceipt
 	source     *noise.Source // of the open Plan
 	drawing    sync.WaitGroup
@@ -91,14 +91,14 @@ func (s *privatePhase) take(n noisedSum) ([]byte, error) {
 		}
 		s.ahead = n.charge
 	default:
-		return nil, nil // it is kept; catchUp will need it
+		return nil, nil // the sum stays on disk for catchUp
 	}
 	state := s.State
 	return state[:], nil
 }
 
 func (s *privatePhase) takeOver(ctx context.Context) error {
-	if view := s.phaseView(); view.Complete || view.Closed { // the barrier has told of the end, after which there is no secret
+	if view := s.phaseView(); view.Complete || view.Closed { // the barrier has shown that the phase is over, so the secret may be gone
 		return nil
 	}
 	if err := s.c.checkFiles(); err != nil {
@@ -132,7 +132,7 @@ func (s *privatePhase) takeOver(ctx context.Context) error {
 	s.stop = ctx
 	ended, err := s.meet()
 	if ended {
-		s.Core.Step(core.Ended{}) // which does nothing until it has the ledger's view
+		s.Core.Step(core.Ended{}) // the core acts on this only once it has the ledger's view
 	}
 	return err
 }
@@ -181,8 +181,8 @@ func (s *privatePhase) LedgerEvent() core.Event {
 	return e
 }
 
-// Report tells what was released. A learner that is ahead of the ledger is ahead
-// by a sum that was charged: telling of it is telling of a released one.
+// Report passes the phase's progress to the observer. The learner may be one sum ahead of the ledger. That sum was
+// charged, so reporting on it reveals only what was released.
 func (s *privatePhase) Report(note string) {
 	view := s.phaseView()
 	p := Progress{Steps: s.mechanism.Steps, Charges: view.Charges, Committed: s.Applied, Note: note}

@@ -55,7 +55,8 @@ func (s *privatePhase) Do(effect core.Effect) ([]core.Event, error) {
 	return nil, fmt.Errorf("a private phase has no %T", effect)
 }
 
-// reserve makes room for what a charge pays for. A total can be fetched again, and a share cannot.
+// reserve preallocates the file for the sum that a charge will pay for. In a joint phase that is the site's own share:
+// a lost total can be fetched again, but a lost share cannot.
 func (s *privatePhase) reserve() error {
 	if s.drawn.Joint() {
 		return s.shares.reserveSum(s.Dim + sites.MACWords)
@@ -131,7 +132,7 @@ func (s *privatePhase) entry(effect core.Effect) (kind string, build func(prev l
 
 // drawSample tosses the Plan's coins.
 func (s *privatePhase) drawSample(e core.DrawSample) ([]core.Event, error) {
-	s.Awaited = 0 // what may still come is of another Plan
+	s.Awaited = 0 // a sum that still arrives belongs to another Plan
 	s.DropSum()
 	if s.source != nil {
 		s.source.Wipe()
@@ -170,10 +171,9 @@ func (s *privatePhase) start(e core.StartGeneration) ([]core.Event, error) {
 	return nil, s.Arrow("generation started")
 }
 
-// addNoise: the only place where a sum leaves its exact form. The state is
-// computed before the Commit that names it, here and on a majority of the replicas,
-// while the noised sum becomes durable; if that Commit does not come to be, the
-// learner is ahead of the ledger.
+// addNoise is the only place where an exact sum becomes a noised one. While the noised sum becomes durable, this
+// replica and a majority compute the new state, which the Commit then names. If that Commit fails, the learner is ahead
+// of the ledger.
 func (s *privatePhase) addNoise(e core.AddNoise) ([]core.Event, error) {
 	if s.sum == nil || s.source == nil {
 		return nil, errors.New("there is no sum to add noise to")
@@ -189,7 +189,7 @@ func (s *privatePhase) addNoise(e core.AddNoise) ([]core.Event, error) {
 	return s.publish(e.Plan, noised.Values())
 }
 
-// noiseUsed forgets what adding noise has used up, whether that failed or not.
+// noiseUsed wipes the exact sum and forgets the receipt and the source of noise, whether adding noise failed or not.
 func (s *privatePhase) noiseUsed(failure error) error {
 	s.DropSum()
 	s.receipt, s.source = ledger.ChargeReceipt{}, nil
@@ -214,8 +214,7 @@ func (s *privatePhase) settle(open ledger.OpenPlan, noised []int32, file []check
 	})
 }
 
-// takeIn learns from the noised sum of a charge, unless this replica did so while
-// it followed.
+// takeIn applies the noised sum of a charge to the learner, unless this replica did so as a follower.
 func (s *privatePhase) takeIn(open ledger.OpenPlan, noised []int32) error {
 	if s.Applied == int(open.Plan.Step)+1 && s.ahead == open.Charge {
 		return nil
@@ -245,7 +244,8 @@ func (s *privatePhase) findNoised(e core.FindNoised) ([]core.Event, error) {
 	return []core.Event{core.Missing{Charge: e.Plan.Charge}}, nil
 }
 
-// recoverSum returns no event if the noised sum of a charge is nowhere.
+// recoverSum looks for the noised sum of a charge, and continues from it. It returns no event if no replica has the
+// sum.
 func (s *privatePhase) recoverSum(open ledger.OpenPlan) ([]core.Event, error) {
 	sections, noised, err := s.files.findSum(s.Tenure, s.term, open.ID, open.Charge)
 	switch {
@@ -254,8 +254,8 @@ func (s *privatePhase) recoverSum(open ledger.OpenPlan) ([]core.Event, error) {
 	case sections != nil:
 		return s.settle(open, noised, sections) // it may be on too few replicas
 	case s.Applied != s.phaseView().Commits:
-		// This replica added that noise, was deposed before the sum was on any disk,
-		// and leads again: its learner is ahead by what nobody has.
+		// This replica added the noise, was deposed before the sum was on any disk, and now leads again. Its learner
+		// has applied a sum that nobody has, and must be rebuilt.
 		s.known = false
 		return nil, s.catchUp(s.Tenure, true)
 	}

@@ -27,15 +27,15 @@ type PublicOptions struct {
 	Steps int // of the whole phase
 	Dim   int // coordinates of a sum
 	Parts int // of a step: ids 0 … Parts-1, each of which is counted once
-	// PartsOn is Parts where the fleet says that it computes on another kind of device
-	// (fleet.Changing) than the training began on; nil: the same.
+	// PartsOn returns the value of Parts for a device type. It is called if a fleet.Changing computes on another type
+	// than the training began on. If it is nil, Parts holds for all types.
 	PartsOn func(kind string) (int, error)
 	// Learner takes a step's sum as it is. It is in its initial state.
 	Learner Learner
 	// Fleet returns the workers of a term in which this replica leads.
 	Fleet func(term uint64) (fleet.Fleet, error)
-	// Tags returns the tags of the images under a key, however they were saved, in ascending order.
-	// Images of a private data domain are refused, whatever the config declares.
+	// Tags returns, in ascending order, the tags under a key that the images have however they were saved. Images of a
+	// private data domain are refused, whatever the config declares.
 	Tags func(key []byte) ([]tags.Tag, error)
 
 	Logger          *slog.Logger // default: none
@@ -44,16 +44,12 @@ type PublicOptions struct {
 	CheckpointEvery int          // steps that may follow a checkpoint; default 50
 }
 
-// Public carries a phase on images that are declared public, in the loop of the
-// private ones: the same core decides, the same fleet computes and every replica
-// takes every sum in and names the state that it leads to. What is missing is what
-// makes a private phase private: nothing is sampled, noised or charged, and a
-// step's sum is stored as it is.
+// Public carries out a phase on images that are declared public. It shares the loop of the private phases: the same
+// core decides, the same fleet computes, and every replica applies every sum and reports the new state. But nothing is
+// sampled, noised or charged, and a step's sum is stored as it is.
 //
-// A step is a function of the state that it begins from. Whoever leads next may
-// compute it again and comes to the same bits, so that no entry of the log must
-// say that it was taken; the log names checkpoints. Its methods are for one
-// goroutine.
+// A step is a function of the state that it begins from. A new leader may compute it again and gets the same bits, so
+// the log records only checkpoints, not steps. Its methods are for one goroutine.
 type Public struct{ phase *publicPhase }
 
 // publicPhase replicates the steps of package pretrain.
@@ -91,8 +87,8 @@ func OpenPublic(o PublicOptions) (*Public, error) {
 	return &Public{p}, err
 }
 
-// declared returns the job, unless the cluster's log does not declare its images
-// public: no sum is taken in without noise then, whatever the caller believes.
+// declared returns the job. It returns an error unless the cluster's log declares the job's images public, so that no
+// mistake of the caller can lead to training without noise.
 func (p *publicPhase) declared() (jobs.Job, error) {
 	j, ok := p.o.Store.Jobs().Job(p.o.Job)
 	if !ok || j.Kind != jobs.Pretrain || !j.Public {
@@ -101,13 +97,12 @@ func (p *publicPhase) declared() (jobs.Job, error) {
 	return j, nil
 }
 
-// Train leads or follows until so many steps of the phase were taken. observe is
-// called from Train's goroutine. When ctx ends, a checkpoint is written, and Train
-// returns ctx's error with ErrStopped.
+// Train leads or follows until the phase has taken until steps in all. observe is called from Train's goroutine. When
+// ctx ends, a checkpoint is written, and Train returns ctx's error with ErrStopped.
 func (public *Public) Train(ctx context.Context, until int, observe func(Progress)) error {
 	p := public.phase
 	p.until, p.observe = until, observe
-	if err := p.retain(); err != nil { // followers had left the last call when its checkpoint came
+	if err := p.retain(); err != nil { // a follower returns from the previous call before its last checkpoint arrives
 		return err
 	}
 	if err := p.run(ctx); err != nil {
@@ -168,7 +163,7 @@ func (p *publicPhase) stepDown() { p.Steps = nil }
 
 func (p *publicPhase) Do(effect core.Effect) ([]core.Event, error) {
 	switch e := effect.(type) {
-	case core.AddNoise: // in its place: the sum as it is
+	case core.AddNoise: // a public phase adds no noise
 		return p.publish(e.Plan)
 	case core.Checkpoint:
 		return p.checkpoint(e)
@@ -198,13 +193,13 @@ func (p *publicPhase) take(s publicSum) ([]byte, error) {
 			return nil, err
 		}
 	case p.Applied < int(from.step):
-		p.behind = true // it is kept; catchUp will need it
+		p.behind = true // the sum stays on disk for catchUp
 		return nil, nil
-	case p.Applied > int(from.step)+1: // the leader is behind, and comes to the same
+	case p.Applied > int(from.step)+1: // the leader is behind, and will reach the same states
 		return nil, nil
 	case p.Applied == int(from.step):
-		// This replica has come to another state than the leader, which will say so. It
-		// must not lead from there: it begins again at the newest checkpoint.
+		// This replica has reached another state than the leader, which will report that. It must not lead from this
+		// state, so it begins again at the newest checkpoint.
 		answer := slices.Clone(p.State[:])
 		p.Applied, p.State, p.behind = nowhere, ledger.Hash{}, true
 		return answer, nil
@@ -212,7 +207,7 @@ func (p *publicPhase) take(s publicSum) ([]byte, error) {
 	return slices.Clone(p.State[:]), nil
 }
 
-// nowhere is what a replica has applied whose learner is in no state of the phase.
+// nowhere is the value of Applied while the learner's state is not one of the phase's states.
 const nowhere = -1
 
 func (p *publicPhase) Report(note string) {
@@ -221,8 +216,8 @@ func (p *publicPhase) Report(note string) {
 	}
 }
 
-// refusePrivate refuses images some of which belong to a private data domain,
-// by its tags. The ledger must be current.
+// refusePrivate returns an error if the tags show that any of the images belongs to a private data domain. The ledger
+// must be current.
 func (s *Store) refusePrivate(ctx context.Context, tagsOf func(key []byte) ([]tags.Tag, error)) error {
 	view := s.View()
 	all := versionsOf(view)

@@ -14,8 +14,8 @@ import (
 	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
-// publicSum is a step's sum over images that are declared public. It may be stored
-// as it is, which no noise.ExactSum may; only a Public makes one.
+// publicSum is a step's sum over images that are declared public. Unlike a noise.ExactSum, it may be stored as it is.
+// Only a Public makes one.
 type publicSum stepSum
 
 // sumSection holds int32s, little-endian. Noised sums have another name.
@@ -69,7 +69,7 @@ func (p *publicPhase) checkpoint(e core.Checkpoint) ([]core.Event, error) {
 	return []core.Event{core.Done{}}, p.retain()
 }
 
-// mark is that of the newest checkpoint that the log names.
+// mark returns the position of the newest checkpoint that the log names.
 func (p *publicPhase) mark() core.Mark {
 	named := p.named()
 	if len(named) == 0 {
@@ -89,8 +89,7 @@ func refOf(c jobs.Checkpoint) checkpoint.Ref {
 	return checkpoint.Ref{Label: stepLabel(int(c.Commits)), Hash: c.Hash}
 }
 
-// late reports that something here or in the log may bring the learner
-// further.
+// late reports whether a stored sum or a checkpoint in the log may be ahead of the learner.
 func (p *publicPhase) late() bool {
 	named := p.named()
 	return p.behind || len(named) > 0 && int(named[len(named)-1].Commits) > p.Applied
@@ -132,8 +131,7 @@ func (p *publicPhase) readCheckpoint(ctx context.Context, c jobs.Checkpoint) ([]
 	return learner, err
 }
 
-// ParsePublicCheckpoint reads a pre-training's checkpoint and holds the learner's state
-// against the position.
+// ParsePublicCheckpoint reads a pre-training's checkpoint, and checks the learner's state against the position's hash.
 func ParsePublicCheckpoint(sections []checkpoint.Section) (at PublicPosition, learner []byte, err error) {
 	b, err1 := checkpoint.Find(sections, positionSection)
 	learner, err2 := checkpoint.Find(sections, learnerSection)
@@ -149,8 +147,7 @@ func ParsePublicCheckpoint(sections []checkpoint.Section) (at PublicPosition, le
 	return at, learner, nil
 }
 
-// takeSums takes in the sums on this disk that follow on where the learner is. A
-// damaged one is as good as none.
+// takeSums applies the sums on this disk that continue from the learner's state. It skips damaged files.
 func (p *publicPhase) takeSums() error {
 	refs, err := p.files.sums.List()
 	if err != nil {
@@ -175,7 +172,7 @@ func (p *publicPhase) takeSums() error {
 	}
 }
 
-// takeFile takes in the sum of a file, if it follows on where the learner is.
+// takeFile applies the sum in a file, if it continues from the learner's state.
 func (p *publicPhase) takeFile(ref checkpoint.Ref) (taken bool, err error) {
 	sections, err := p.files.sums.Get(ref)
 	if err != nil {
@@ -202,8 +199,7 @@ func (p *publicPhase) findNewer() error {
 	return nil
 }
 
-// retain removes the checkpoints but the newest ones, and the sums that the oldest
-// of these covers.
+// retain removes all checkpoints but the newest ones, and the sums that the oldest of these covers.
 func (p *publicPhase) retain() error {
 	named := p.named()
 	if len(named) == 0 {

@@ -13,10 +13,10 @@ import (
 
 // LocalOptions of TrainLocal. All must be set.
 type LocalOptions struct {
-	Fleet       fleet.Fleet // that has taken no step yet
+	Fleet       fleet.Fleet // a fleet that has taken no step yet
 	Run         [16]byte    // of the fleet
 	Phase       string
-	From, Steps int // steps that were taken before, and of the whole phase
+	From, Steps int // the steps that were taken before, and the steps of the whole phase
 	Dim, Parts  int // as in PublicOptions
 	// Parameters and Apply are a Learner's. Apply saves what shall outlive the process.
 	Parameters func() []byte
@@ -49,7 +49,7 @@ type localPhase struct {
 	current []byte // parameters
 }
 
-// readParameters names the state by the parameters alone: only workers compare it.
+// readParameters uses the hash of the parameters as the state's hash, since only workers compare it.
 func (p *localPhase) readParameters() {
 	p.current = p.o.Parameters()
 	p.State = sha256.Sum256(p.current)
@@ -57,7 +57,7 @@ func (p *localPhase) readParameters() {
 
 func (p *localPhase) Do(effect core.Effect) ([]core.Event, error) {
 	switch e := effect.(type) {
-	case core.AddNoise: // in its place: the sum as it is
+	case core.AddNoise: // a public phase adds no noise
 		if err := p.o.Apply(e.Plan.Plan.Step, p.Sum); err != nil {
 			return nil, err
 		}

@@ -10,11 +10,12 @@ import (
 	"github.com/dploda/dploda/internal/replica/jobs"
 )
 
-// SweepPublic removes this replica's checkpoints and sums of public phases whose job
-// is complete, or was forgotten: nothing begins such a job again. One that failed or
-// was stopped goes on from them. A job counts as forgotten only if this process knew
-// it: a replica that was just started may not know the newest jobs yet. So the files of
-// a job that was forgotten while the replica was away stay. It is for one goroutine.
+// SweepPublic removes this replica's checkpoints and sums of pre-trainings that are complete or were forgotten, since
+// such a job never begins again. A job that failed or was stopped keeps its files, to continue from them.
+//
+// A job counts as forgotten only if this process once knew it, because a replica that has just started may not know the
+// newest jobs yet. So the files of a job that was forgotten while the replica was down stay. Only one goroutine may
+// call SweepPublic.
 func (s *Store) SweepPublic() error {
 	folders, err := os.ReadDir(filepath.Join(s.stateDir, "jobs"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -24,27 +24,27 @@ type logStore = raft.LogStore
 const (
 	ledgerFolder = "ledger"
 	ledgerFile   = "raft.db"
-	// aloneID is the only replica's of a state folder that is no cluster's.
+	// aloneID is the id of the only replica of a site without a cluster.
 	aloneID = "coordinator-1"
 
-	// A ledger's timeout alone: a slow disk, a busy machine.
+	// proposalTime is the timeout of a proposal without a cluster. It allows for a slow disk or a busy machine.
 	proposalTime = 30 * time.Second
-	// In a cluster others can do better meanwhile.
+	// clusterTime is the timeout in a cluster, where another replica can take over.
 	clusterTime = 5 * time.Second
 )
 
 // raftLedger is the ledger, and beside it the cluster's jobs, in raft.
 type raftLedger struct {
 	dir    string
-	single bool // this is the only replica, for ever: what it has read is current
+	single bool // there is never another replica, so what this one has read is current
 	fsm    *fsm
 	node   *replica.Node
 	// timeout is how long a proposal or a barrier may take.
 	timeout time.Duration
 
 	proposing sync.Mutex // entries are built on the ledger's head one after another
-	uncertain bool       // it is not known whether the last one is in the ledger
-	current   uint64     // the term in which a barrier succeeded; proposals need one in theirs
+	uncertain bool       // it is not known whether the last proposal is in the ledger
+	current   uint64     // the last term in which a barrier succeeded; a proposal needs a barrier in its own term
 
 	led atomic.Int64 // when this replica last began to lead, Unix nanoseconds
 
@@ -52,9 +52,8 @@ type raftLedger struct {
 	running sync.WaitGroup
 }
 
-// openLedger opens or makes the ledger in stateDir. Before raft sees them all
-// entries are replayed: what is damaged or edited is an error here. Alone, it is
-// current when openLedger returns.
+// openLedger opens or creates the ledger in stateDir. It replays all entries before raft sees them, so that a damaged
+// or edited log is an error here. Without a cluster, the ledger is current when openLedger returns.
 func openLedger(stateDir string, logger *slog.Logger, wrap func(logStore) logStore, cluster *Cluster) (_ *raftLedger, err error) {
 	l := &raftLedger{dir: filepath.Join(stateDir, ledgerFolder), single: cluster == nil, fsm: newFSM(), timeout: proposalTime, stop: make(chan struct{})}
 	var verified *ledger.Machine
@@ -95,7 +94,7 @@ func openLedger(stateDir string, logger *slog.Logger, wrap func(logStore) logSto
 	return l, nil
 }
 
-// wakeOnLeadership tells those that watch the ledger who leads.
+// wakeOnLeadership wakes the ledger's watchers whenever the leadership changes.
 func (l *raftLedger) wakeOnLeadership() {
 	for {
 		select {
@@ -112,8 +111,8 @@ func (l *raftLedger) wakeOnLeadership() {
 	}
 }
 
-// barrier waits until all that was proposed before is applied here, or never will
-// be. Among others a leader that cannot come to that leads no more.
+// barrier waits until every earlier proposal is either applied here or lost for good. In a cluster, a leader whose
+// barrier fails counts as deposed.
 func (l *raftLedger) barrier() error {
 	err := l.node.Barrier(l.timeout)
 	if l.single && errors.Is(err, replica.ErrNotLeader) {
@@ -125,9 +124,9 @@ func (l *raftLedger) barrier() error {
 	return err
 }
 
-// ready makes the head current on which an entry will be built: once in a term,
-// and after an entry whose fate is not known. One that is built on an older head
-// is refused, and stays in raft's log for ever.
+// ready makes sure that the head on which the next entry is built is current. It runs a barrier once in each term, and
+// after a proposal whose outcome is unknown. An entry that is built on an older head is refused, and stays in raft's
+// log for ever.
 func (l *raftLedger) ready() error {
 	term, leading := l.leads()
 	switch {
@@ -146,8 +145,8 @@ func (l *raftLedger) ready() error {
 	return nil
 }
 
-// apply puts an entry into the log. The only replica stops leading for a moment
-// when its log cannot be written, and then says why.
+// apply puts an entry into the log. A single replica stops leading for a moment when its log cannot be written; apply
+// then lets it lead again and retries, to get the real error.
 func (l *raftLedger) apply(raw []byte) (any, error) {
 	response, err := l.node.Apply(raw, l.timeout)
 	if l.single && errors.Is(err, replica.ErrNotLeader) {
@@ -159,10 +158,10 @@ func (l *raftLedger) apply(raw []byte) (any, error) {
 	return response, err
 }
 
-// ErrDeposed: another replica leads, or none.
+// ErrDeposed says that another replica leads, or that none does.
 var ErrDeposed = driver.ErrDeposed
 
-// deposed puts ErrDeposed into the chain of an error that says so.
+// deposed wraps raft's "not the leader" error in ErrDeposed, in a cluster.
 func (l *raftLedger) deposed(err error) error {
 	if err != nil && !l.single && errors.Is(err, replica.ErrNotLeader) {
 		return fmt.Errorf("%w: %w", ErrDeposed, err)
@@ -179,8 +178,8 @@ func (l *raftLedger) leads() (term uint64, leading bool) {
 	return now.Term, now.Leading
 }
 
-// deposedOr is ErrDeposed if this replica does not lead any more, and else err. Among
-// others an entry whose fate is not known is no failure either: the next barrier tells.
+// deposedOr returns ErrDeposed if this replica no longer leads, and else err. In a cluster it also returns ErrDeposed
+// for a proposal whose outcome is unknown, which the next barrier settles.
 func (l *raftLedger) deposedOr(err error) error {
 	if _, leading := l.leads(); leading && (l.single || !errors.Is(err, replica.ErrUnknown)) {
 		return err
@@ -188,10 +187,9 @@ func (l *raftLedger) deposedOr(err error) error {
 	return fmt.Errorf("%w: %w", ErrDeposed, err)
 }
 
-// propose proposes what make builds on the ledger's head and returns the state
-// machine's own answer. ErrDeposed means that the entry is certainly not in the
-// ledger, any other error that this is not known; nothing is proposed after that
-// before a barrier.
+// propose proposes the entry that make builds on the ledger's head, and returns the state machine's answer. ErrDeposed
+// means that the entry is certainly not in the ledger. After any other error that is unknown, and the next proposal
+// begins with a barrier.
 func (l *raftLedger) propose(make func(prev ledger.Hash) ledger.Entry) (ledger.Answer, error) {
 	l.proposing.Lock()
 	defer l.proposing.Unlock()

@@ -14,17 +14,16 @@ import (
 	"github.com/dploda/dploda/internal/replica"
 )
 
-// Moved is where a coordinator of a cluster was reached, and is now.
+// Moved has the old and the new address of a cluster's coordinator.
 type Moved struct {
 	Name string `json:"name"`
 	Was  string `json:"was"`
 	Now  string `json:"now"`
 }
 
-// Readdress tells the state folder of a coordinator that does not run where the
-// coordinators of these names are reached now; see replica.Readdress. It returns all of them.
-// One that answers from where it is said to have moved is an error: a cluster that goes on at
-// two places spends one budget twice.
+// Readdress writes new addresses, by the coordinators' names, into the state folder of a stopped coordinator; see
+// replica.Readdress. It returns the addresses of all coordinators. It is an error if one still answers at its old
+// address, since a cluster that runs in two places would spend one budget twice.
 func Readdress(stateDir string, to map[string]string, answers func(name, address string) bool) (moved []Moved, err error) {
 	dir := filepath.Join(stateDir, ledgerFolder)
 	if !replica.HasID(dir) || !replica.HasLog(dir) {
@@ -38,7 +37,7 @@ func Readdress(stateDir string, to map[string]string, answers func(name, address
 		return nil, err
 	}
 	defer held.Close()
-	if _, err := readLog(dir); err != nil { // nothing is written to one that is damaged
+	if _, err := readLog(dir); err != nil { // never write to a damaged log
 		return nil, err
 	}
 	err = replica.Readdress(dir, func(places []replica.Place) (map[raft.ServerID]raft.ServerAddress, error) {
@@ -56,7 +55,7 @@ func Readdress(stateDir string, to map[string]string, answers func(name, address
 	return moved, err
 }
 
-// checkMoved refuses names that there are not, and one address of two coordinators.
+// checkMoved refuses unknown names, and two coordinators at one address.
 func checkMoved(moved []Moved, to map[string]string) error {
 	var known []string
 	at := map[string]string{}
@@ -75,10 +74,11 @@ func checkMoved(moved []Moved, to map[string]string) error {
 	return nil
 }
 
-// newAddresses are those of to by the replicas' ids, if none answers where it was.
+// newAddresses returns the addresses in to by the replicas' ids. It fails if a replica still answers at its old
+// address.
 func newAddresses(places []replica.Place, to map[string]string, answers func(name, address string) bool) (map[raft.ServerID]raft.ServerAddress, error) {
 	changes := map[raft.ServerID]raft.ServerAddress{}
-	left := make(chan error, 1) // the first that did not leave
+	left := make(chan error, 1) // the error for the first replica that still answers
 	var asking sync.WaitGroup
 	for _, p := range places {
 		name := replica.Name(p.ID)

@@ -24,7 +24,7 @@ type commit struct {
 type commitIndex struct {
 	run     ledger.RunID
 	phase   string
-	read    int                      // entries
+	read    int                      // how many entries have been read
 	steps   map[ledger.PlanID]uint64 // of the phase's Plans that have no Commit
 	charges int
 	commits []commit
@@ -75,9 +75,9 @@ func (c *Coordinator) commits(phase string) []commit {
 	return c.indexes[phase].update(c.Events())
 }
 
-// catchUp brings the learner to where the ledger is. It may stay ahead by noised
-// sums whose Commits the ledger here does not show yet; if the ledger is known to
-// be current, by that of the open Plan's charge alone.
+// catchUp brings the learner up to the ledger's state. The learner may stay ahead by noised sums whose Commits this
+// replica's ledger does not show yet. If current says that the ledger is up to date, it may be ahead only by the sum of
+// the open Plan's charge.
 func (s *privatePhase) catchUp(ctx context.Context, current bool) error {
 	view := s.view()
 	p := view.Phases[s.index]
@@ -105,12 +105,10 @@ func (s *privatePhase) catchUp(ctx context.Context, current bool) error {
 
 func (s *privatePhase) commits() []commit { return s.c.commits(s.Name) }
 
-// rebuild brings the learner to the state that the ledger names: from the
-// newest checkpoint that is whole, or from its initial state, over the noised
-// sums committed since. It returns the mark of the checkpoint.
+// rebuild brings the learner to the state that the ledger names. It starts from the newest whole checkpoint, or else
+// from the initial state, and applies the noised sums committed since. It returns the checkpoint's mark.
 //
-// current says that the ledger here is; else a checkpoint may be of a time that
-// it does not show yet.
+// current says that this replica's ledger is up to date. Otherwise a checkpoint may be newer than the ledger.
 func (s *privatePhase) rebuild(ctx context.Context, current bool) (core.Mark, error) {
 	h := phaseHistory{view: s.phaseView(), commits: s.commits(), named: s.store.namedCheckpoints(s.c.run, s.Name)}
 	found, err := s.newestCheckpoint(ctx, h, current)
@@ -128,8 +126,8 @@ func (s *privatePhase) rebuild(ctx context.Context, current bool) (core.Mark, er
 	s.hasher = hasherOf(found.content.Learner, state)
 	mark := at.mark()
 	if s.store.inCluster() && !slices.Contains(h.named, found.ref) {
-		// It may lie on this disk alone: whoever restores from another one counts the
-		// charges that may have followed on the last that a majority has.
+		// The checkpoint may be on this disk alone, so make a new one. A restore from another disk counts only the
+		// charges that may follow the last checkpoint that a majority has.
 		mark = core.NoCheckpoint
 	}
 	return mark, s.replaySums(ctx, h.commits, at.Commits)
@@ -142,7 +140,7 @@ type phaseHistory struct {
 	named   []checkpoint.Ref // checkpoints that a majority has
 }
 
-// stateAfter is the state after n commits. None is known before the first Plan.
+// stateAfter returns the state after n commits. No state is known before the first Plan.
 func (h phaseHistory) stateAfter(n int) (state ledger.Hash, known bool) {
 	switch {
 	case n > 0:
@@ -153,8 +151,8 @@ func (h phaseHistory) stateAfter(n int) (state ledger.Hash, known bool) {
 	return h.view.State, h.view.Started
 }
 
-// leadsTo reports whether a checkpoint holds the ledger's state. One of an initial state that was
-// never planned with does not.
+// leadsTo reports whether a checkpoint holds the state that the ledger names for its step. It is false for a checkpoint
+// of an initial state that no Plan has named.
 func (h phaseHistory) leadsTo(c Checkpoint) bool {
 	state, known := h.stateAfter(c.Position.Commits)
 	return known && c.Position.State == state.String() && hasherOf(c.Learner, state) != nil
@@ -164,10 +162,10 @@ func (h phaseHistory) leadsTo(c Checkpoint) bool {
 type foundCheckpoint struct {
 	ref     checkpoint.Ref
 	content *Checkpoint // nil if none serves
-	missing error       // one that the log names is nowhere in reach
+	missing error       // set if a checkpoint that the log names is on no reachable replica
 }
 
-// newestCheckpoint looks here and on the other replicas for one that is whole and fits the ledger.
+// newestCheckpoint looks here and on the other replicas for the newest checkpoint that is whole and fits the ledger.
 func (s *privatePhase) newestCheckpoint(ctx context.Context, h phaseHistory, current bool) (found foundCheckpoint, err error) {
 	refs, err := s.checkpointRefs(h.named)
 	if err != nil {
@@ -209,9 +207,9 @@ func (s *privatePhase) checkpointRefs(named []checkpoint.Ref) ([]checkpoint.Ref,
 	return refs, err
 }
 
-// keepInterval keeps the promise of a checkpoint that is on disk. Whoever restores from it counts
-// on no more charges after it than it says, so the run cannot go on with a longer interval: nor in
-// later phases, whose own checkpoints may be damaged.
+// keepInterval keeps the checkpoint interval at most as long as a stored checkpoint promised (Position.Every). A
+// restore from that checkpoint counts on no more charges after it. That also binds later phases, whose own checkpoints
+// may be damaged.
 func (c *Coordinator) keepInterval(promised int) {
 	if promised < c.checkpointEvery {
 		c.log.Warn("the run keeps the shorter checkpoint interval that it had: a restore counts on it", "checkpoint_every", promised, "configured", c.opt.CheckpointEvery)
@@ -219,7 +217,8 @@ func (c *Coordinator) keepInterval(promised int) {
 	}
 }
 
-// replayFromStart is rebuild where no checkpoint serves. missing, if any, might.
+// replayFromStart rebuilds the learner from its initial state, if no checkpoint is usable. missing, unless nil, is the
+// error for an unreachable checkpoint that might have served.
 func (s *privatePhase) replayFromStart(ctx context.Context, h phaseHistory, missing error) error {
 	began := s.newHasher()
 	if state, known := h.stateAfter(0); known {
@@ -244,8 +243,8 @@ func restore(l Learner, c Checkpoint) error {
 	return err
 }
 
-// checkPosition refuses a ledger that is behind a checkpoint or not the one
-// that it was made with.
+// checkPosition refuses a ledger that is older than a checkpoint, or that is not the ledger with which the checkpoint
+// was made.
 func (s *privatePhase) checkPosition(p Position, ref checkpoint.Ref, commits int) error {
 	head, err := parseHash(p.Head)
 	if err != nil {

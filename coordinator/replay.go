@@ -53,13 +53,12 @@ func readLog(dir string) ([][]byte, error) {
 	return machine.Events(), nil
 }
 
-// replay builds the machine from the newest snapshot and the log after it, as
-// raft will. A flipped bit, a missing or an exchanged entry is an error: an
-// honest proposer writes neither an entry that cannot be decoded nor one that
-// follows what was never the head. (Other refusals are honest: the machine said
-// no. One that was built on an older head is, too: its proposer was stopped
-// between reading the head and proposing, and others led meanwhile.) It also returns the log's
-// requirements, which tell what a later release wrote from damage.
+// replay builds the machine from the newest snapshot and the log after it, as raft will. It also returns the log's
+// requirements, by which a later release's entries can be told from damage.
+//
+// A flipped bit, a missing entry or an exchanged one is an error: an honest proposer never writes an entry that cannot
+// be decoded, or that follows a hash which was never the head. Other refused entries are normal. For example, an entry
+// follows an older head if its proposer paused after reading the head while others led.
 func replay(dir string, logs raft.LogStore, snapshots raft.SnapshotStore) (machine *ledger.Machine, requirements []jobs.Requirement, err error) {
 	defer func() {
 		if p := recover(); p != nil { // bolt, on damaged pages
@@ -85,7 +84,7 @@ func replay(dir string, logs raft.LogStore, snapshots raft.SnapshotStore) (machi
 	if first > index+1 {
 		return nil, nil, fmt.Errorf("the ledger in %s lacks the entries before its log, which are in %s: that is missing, damaged or of a later version", dir, filepath.Join(dir, "snapshots"))
 	}
-	heads := map[ledger.Hash]bool{{}: true} // that were
+	heads := map[ledger.Hash]bool{{}: true} // every hash that has been the head
 	for _, raw := range machine.Events() {
 		heads[ledger.HashOf(raw)] = true
 	}
@@ -97,7 +96,7 @@ func replay(dir string, logs raft.LogStore, snapshots raft.SnapshotStore) (machi
 	return machine, requirements, nil
 }
 
-// unreadable tells what a later version wrote from what nobody did.
+// unreadable words the error for something that cannot be read: a later version wrote it, or else it is damaged.
 func unreadable(what string, err error) error {
 	if errors.As(err, new(jobs.LaterError)) || errors.Is(err, disk.ErrNewerVersion) {
 		return fmt.Errorf("%s: %w", what, err)
@@ -105,7 +104,7 @@ func unreadable(what string, err error) error {
 	return fmt.Errorf("%s is damaged or was edited: %w", what, err)
 }
 
-// entryFormats are how entries of the log begin.
+// entryFormats are the prefixes of the log's entries.
 var entryFormats = []string{"dploda ledger 2\n", "dploda cluster 1\n"}
 
 func replayOne(machine *ledger.Machine, heads map[ledger.Hash]bool, requirements *[]jobs.Requirement, logs raft.LogStore, index uint64) error {

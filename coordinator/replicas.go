@@ -9,39 +9,35 @@ import (
 	"github.com/dploda/dploda/checkpoint"
 )
 
-// Replicas shares with the other replicas of the ledger what is too large or too
-// secret for its log: noised sums, checkpoints, files of a run; and the run's key
-// and the images' tags. Paths are relative to the state folder, with slashes.
+// Replicas shares with the other replicas what is too large or too secret for the raft log: noised sums, checkpoints, a
+// run's files and key, and the images' tags. Paths are relative to the state folder, with slashes.
 //
-// Whoever publishes names the term in which it leads. A replica takes nothing
-// of a term below the highest that it has seen, so that what a deposed leader
-// still sends changes nothing after its successor has asked.
+// A publisher names the term in which it leads. A replica accepts nothing from a term below the highest that it has
+// seen. So once a new leader has asked a replica, nothing that a deposed leader still sends can change the answer.
 type Replicas interface {
-	// Store is this replica's own store under path, into which comes what others
-	// publish.
+	// Store returns this replica's store under path, which receives what other replicas publish.
 	Store(path string) (*checkpoint.Store, error)
-	// Publish stores sections here and on the other replicas and returns when a
-	// majority has them durably. A replica whose handler answers something else
-	// than want, and not nothing, does not count. want may be nil; it may wait, and is
-	// also called after Publish returned.
+	// Publish stores sections here and on the other replicas, and returns when a majority has them durably. A replica
+	// does not count if its handler's answer is neither empty nor what want returns. want may be nil. It may block, and
+	// may still be called after Publish has returned.
 	Publish(ctx context.Context, term uint64, path, label string, sections []checkpoint.Section, want func() []byte) (checkpoint.Ref, error)
-	// Find brings a whole file of this label here from whoever has it. false says
-	// that no replica in reach does.
+	// Find fetches a whole file with this label from any replica that has one. It returns false if no reachable replica
+	// does.
 	Find(ctx context.Context, term uint64, path, label string) (checkpoint.Ref, bool, error)
 	// Fetch brings one file here, if it is missing or damaged.
 	Fetch(ctx context.Context, path string, ref checkpoint.Ref) error
-	// Handle gives what others publish under path to take, after it is durable, until
-	// stop is called.
+	// Handle calls take for each file that another replica publishes under path, once it is durable here, until stop is
+	// called.
 	Handle(path string, take func(ctx context.Context, ref checkpoint.Ref, sections []checkpoint.Section) ([]byte, error)) (stop func())
 	// PublishPrivate makes a file of mode 0600 durable here and on a majority of
 	// replicas.
 	PublishPrivate(ctx context.Context, term uint64, path string, content []byte) error
-	// FetchPrivate brings such a file here from whoever has it with this hash; the
-	// zero hash means any.
+	// FetchPrivate fetches a private file from any replica that has it with this hash. The zero hash accepts any
+	// content.
 	FetchPrivate(ctx context.Context, path string, hash [32]byte) error
 }
 
-// alone is the Replicas of the only replica.
+// alone implements Replicas for a site without a cluster.
 type alone struct {
 	stateDir string
 	mu       sync.Mutex

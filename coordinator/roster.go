@@ -16,7 +16,8 @@ import (
 const aloneRemedy = "go on alone with 'dploda sites continue CONFIG --alone', or end with the model so far by " +
 	"'dploda sites withdraw CONFIG'; then start the run again. The others go on without this site"
 
-// exclude leaves sites out of the run, beside those that the ledger has left out, and draws the noise that the rest needs.
+// exclude records in the ledger that the sites in gone are left out of the run too, and sets the noise that the
+// remaining sites need.
 func (s *privatePhase) exclude(gone sites.Set) error {
 	view := s.view()
 	without := view.Without | ledger.SiteSet(gone)
@@ -41,8 +42,9 @@ func (s *privatePhase) proposeNow(kind string, build func(prev ledger.Hash) ledg
 	return s.deposedOr(err)
 }
 
-// recoverStale looks for the total of a Plan that was charged for a larger roster, and returns no event if none of the
-// remaining sites has committed it. They then all plan the step again. No mask is ever taken off for that total.
+// recoverStale looks for the total of a Plan that was charged before the roster shrank. It returns no event if none of
+// the remaining sites has committed that total, and they then all plan the step again. The masks of the lost total are
+// never removed.
 func (s *privatePhase) recoverStale(open ledger.OpenPlan) ([]core.Event, error) {
 	if !s.drawn.Joint() {
 		return s.recoverSum(open)
@@ -60,7 +62,7 @@ func (s *privatePhase) meetOthers() error {
 	return s.wait(s.stop, func(ctx context.Context) error { return s.c.sites.Meet(ctx, q) })
 }
 
-// standing says how far a run has come, while a phase is its current one.
+// standing says how far a run has come. phase is the index of its current phase.
 func standing(run ledger.RunView, phase int) sites.Standing {
 	now := sites.Standing{At: position(phase, run.Phases[phase].Commits), Without: sites.Set(run.Without)}
 	for _, stretch := range run.Stretches {
@@ -101,8 +103,9 @@ func (s *privatePhase) countRolledBack(cause *sites.RolledBackError) error {
 	return fmt.Errorf("%w. The ledger now counts %d lost charges: %s", cause, counted, aloneRemedy)
 }
 
-// lostCharges bounds the charges of a phase that have released something and are not in the ledger, if some site has
-// reached a standing: one for each step up to there, and one for each site that was left out.
+// lostCharges bounds the charges of a phase that have released something but are missing from the ledger, given that
+// some site has got as far as reached. It counts one for each step up to there, and one for each site that was left
+// out.
 func lostCharges(run ledger.RunView, phase int, reached sites.Standing) int {
 	p := run.Phases[phase]
 	left := p.Mechanism.Charges() - p.Charges
@@ -111,7 +114,7 @@ func lostCharges(run ledger.RunView, phase int, reached sites.Standing) int {
 	switch {
 	case at < phase && run.Phases[at+1].Mechanism.Joint():
 		return 0
-	case at < phase: // the site may have taken those of its own, after the last joint one
+	case at < phase: // after the last joint phase, the site may have run its own phases alone
 		return max(0, left)
 	case at == phase:
 		steps = min(steps, int(reached.At.Step))

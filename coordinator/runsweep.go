@@ -12,16 +12,15 @@ import (
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
-// SweepRuns removes the checkpoints and noised sums that lie here of runs that are
-// over. Those of one run stay until another run, which keeps its own, has a checkpoint
-// here whose copy of the ledger knows the first one's end, and so all that it was
-// charged. The newest checkpoint on this disk stays therefore, and what was spent is in
-// it. It is for one goroutine.
+// SweepRuns removes this replica's checkpoints and noised sums of runs that are over. A run's files stay until a later
+// run, whose own files are kept, has a checkpoint here with a copy of the ledger that includes the first run's end, and
+// so all its charges. So the newest checkpoint on this disk always stays, and records what was spent. Only one
+// goroutine may call SweepRuns.
 func (s *Store) SweepRuns() error {
 	runs := s.View().Runs
-	known := s.Jobs() // no older than the runs: whoever is not in it was forgotten
+	known := s.Jobs() // read after the runs, so a job that is not in it was forgotten
 	var saved ledger.View
-	var later []ledger.RunView // that keep their files, and were not looked into
+	var later []ledger.RunView // later runs that keep their files, and whose checkpoints were not read yet
 	var failed error
 	for _, r := range slices.Backward(runs) {
 		if !s.holdsFiles(r) {
@@ -46,9 +45,9 @@ func knowsEnd(v ledger.View, r ledger.RunView) bool {
 	return ok && (then.Closed || then.Complete())
 }
 
-// over reports that nobody goes on with the run, and that what it released is kept
-// elsewhere. A job that failed or was stopped after its private phases needs their last
-// checkpoint when it is started again, and so does a closed run, to make its model.
+// over reports whether the run will not continue, and what it released is stored elsewhere. A job that failed or was
+// stopped after its private phases still needs their last checkpoint when it is started again. So does a closed run, to
+// make its model.
 func (s *Store) over(r ledger.RunView, known jobs.View) bool {
 	released := slices.ContainsFunc(r.Phases, func(p ledger.PhaseView) bool { return p.Commits > 0 })
 	switch {
@@ -64,17 +63,17 @@ func (s *Store) over(r ledger.RunView, known jobs.View) bool {
 	return !ok || j.State == jobs.Completed
 }
 
-// keptMark says, in a site without a cluster, that a run's results are in its
-// own folder: no job tells.
+// keptMark returns the path of a file that says that a run's results are in its run folder. A site without a cluster
+// needs it, since it has no jobs whose state would tell.
 func (s *Store) keptMark(run ledger.RunID) string {
 	return filepath.Join(runFolder(s.stateDir, run), "kept")
 }
 
-// ResultsKept tells that what a complete or closed run released is durable in its own folder.
-// Its files here may go, and those of runs before it do.
+// ResultsKept records that what a complete or closed run released is durable in its run folder. Its files in the state
+// folder may then be swept, and those of earlier runs are swept now.
 func (c *Coordinator) ResultsKept() {
 	if !c.ledger.single {
-		return // the job's end tells, and each replica looks for itself
+		return // in a cluster the job's end says so, and each replica sweeps by itself
 	}
 	err := checkpoint.WriteFile(c.store.keptMark(c.run), nil)
 	if err == nil {
@@ -96,8 +95,8 @@ func (s *Store) holdsFiles(r ledger.RunView) bool {
 	return false
 }
 
-// savedBy is the ledger in the run's newest whole checkpoint here; it is empty if there is
-// none, or if one of an earlier phase's end is missing, without which nothing is restored.
+// savedBy returns the ledger in the run's newest whole checkpoint on this disk. It is empty if there is no such
+// checkpoint, or if an earlier phase's last checkpoint is missing, since a restore needs those too.
 func (s *Store) savedBy(r ledger.RunView) (saved ledger.View) {
 	for i, p := range slices.Backward(r.Phases) {
 		c, ok := s.newestWhole(r, p, func(Position) bool { return true })
@@ -133,7 +132,7 @@ func (s *Store) newestWhole(r ledger.RunView, p ledger.PhaseView, fits func(Posi
 	return c, false
 }
 
-// dropRun removes a run's files, the newest last: their names say how far it was.
+// dropRun removes a run's files. The newest go last, since their names say how far the run got.
 func (s *Store) dropRun(r ledger.RunView) error {
 	for _, p := range r.Phases {
 		files, err := openPhaseFiles(s.replicas, r.Admit.Run, p.Mechanism.Phase)

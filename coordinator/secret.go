@@ -21,12 +21,11 @@ import (
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
-// secrets deals everything of a run that must not be foreseen: the key of its
-// coins and draws, nonces, charge ids and noise. In test mode they are
-// functions of the seed, the phase and the step, whatever the run is called.
+// secrets supplies all of a run's values that must be unpredictable: the key of its coins and draws, nonces, charge ids
+// and noise. In test mode they are functions of the seed, the phase and the step, and not of the run's id.
 type secrets struct {
 	key  [32]byte
-	run  ledger.RunID // as the draws know it
+	run  ledger.RunID // the id that the random draws depend on
 	seed *uint64
 }
 
@@ -50,7 +49,7 @@ func (s *secrets) nonce(phase string, step uint64) (n ledger.Nonce) {
 		copy(n[:], h[:])
 		return n
 	}
-	rand.Read(n[:]) // never fails: it ends the program rather
+	rand.Read(n[:]) // never returns an error; it crashes the program instead
 	return n
 }
 
@@ -89,7 +88,7 @@ func writeKey(stateDir string, run ledger.RunID, key []byte) (*secrets, error) {
 	s := &secrets{run: run, key: [32]byte(key)}
 	path := keyPath(stateDir, run)
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err // what lies there was never planned with
+		return nil, err // no Plan has used a key that is there already
 	}
 	sum := keyChecksum(s.key[:])
 	stored := slices.Concat(s.key[:], sum[:])
@@ -124,16 +123,16 @@ func readKey(stateDir string, run ledger.RunID) (*secrets, error) {
 	return parseKey(b, path, run)
 }
 
-// keyChecksum follows a secret in its file, so that a damaged one is not used: it would give an open Plan a
-// second sample.
+// keyChecksum returns the checksum that follows a secret in its file. A damaged secret must not be used, since it would
+// give an open Plan a second sample.
 func keyChecksum(key []byte) [sha256.Size]byte {
 	h := hmac.New(sha256.New, key)
 	h.Write([]byte("dploda run secret checksum"))
 	return [sha256.Size]byte(h.Sum(nil))
 }
 
-// parseKey reads a secret of 32 bytes and its checksum. A secret alone is read too: a cluster has its hash in the
-// raft log, and stored runs may have none.
+// parseKey reads a secret of 32 bytes and its checksum. It also accepts a secret without one: a cluster has the
+// secret's hash in the raft log, and stored runs may have no checksum.
 func parseKey(b []byte, path string, run ledger.RunID) (*secrets, error) {
 	damaged := func(how string) error {
 		return fmt.Errorf("the key of run %s is damaged (%s): %s; restore the file, or close the run with "+
@@ -152,8 +151,7 @@ func parseKey(b []byte, path string, run ledger.RunID) (*secrets, error) {
 	return &secrets{key: [32]byte(key), run: run}, nil
 }
 
-// destroyKey overwrites and removes the secret of a run that is over. Whoever does
-// it at the same time hinders nobody.
+// destroyKey overwrites and removes the secret of a run that is over. Concurrent calls are safe.
 func destroyKey(stateDir string, run ledger.RunID) error {
 	path := keyPath(stateDir, run)
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)

@@ -14,8 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/replica/peer"
 )
 
-// shared is the Replicas of one replica among several: package blobs, with a
-// handler for each path.
+// shared implements Replicas for a cluster's replica: it adds a handler for each path to package blobs.
 type shared struct {
 	*blobs.Node
 	log *slog.Logger
@@ -49,8 +48,8 @@ func (s *shared) arrived(ctx context.Context, a blobs.Arrival) ([]byte, error) {
 	return h.take(ctx, a.Ref, a.Sections)
 }
 
-// tellAgain is how long the log is silent of a replica that takes no files: a line for each
-// step would fill the disk while it is away, and tell how long each step took.
+// tellAgain is the least time between two log lines about a replica that accepts no files. A line for each step would
+// fill the disk, and reveal how long each step took.
 const tellAgain = time.Minute
 
 func (s *shared) trouble(t blobs.Trouble) {
@@ -108,8 +107,8 @@ func (s *shared) FetchPrivate(ctx context.Context, path string, hash [32]byte) e
 	return err
 }
 
-// deposedBy is ErrDeposed for a leader that others no longer follow, or that has
-// no majority: it must look who leads before anything else.
+// deposedBy wraps err in ErrDeposed if it says that the replicas follow another leader, or that there is no majority.
+// The caller must then check who leads before anything else.
 func deposedBy(err error) error {
 	if errors.Is(err, blobs.ErrDeposed) || errors.Is(err, blobs.ErrNoQuorum) {
 		return fmt.Errorf("%w: %w", ErrDeposed, err)

@@ -36,7 +36,8 @@ func (s *privatePhase) publishShare(open ledger.OpenPlan, sections []checkpoint.
 	return []core.Event{core.Masked{Charge: open.Charge, Blob: blob}}, s.Arrow("share durable")
 }
 
-// recoverShare returns no event if the share of a charge without a Send is nowhere.
+// recoverShare looks for the masked share of a charge that has no Send yet, and publishes it again. It returns no event
+// if no replica has the share.
 func (s *privatePhase) recoverShare(open ledger.OpenPlan) ([]core.Event, error) {
 	sections, _, err := s.shares.findSum(s.Tenure, s.term, open.ID, open.Charge)
 	if sections == nil {
@@ -56,7 +57,7 @@ func (s *privatePhase) storedShare(charge ledger.ChargeID) ([]int32, error) {
 	return nil, errors.New("the ledger has no Send of this charge")
 }
 
-// retainShares removes all but that of the open Plan.
+// retainShares removes all masked shares but the open Plan's.
 func (s *privatePhase) retainShares(open *ledger.OpenPlan) error {
 	return s.shares.sums.Keep(func(r checkpoint.Ref) bool { return open != nil && r.Label == open.Charge.String() })
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 )
 
-// A hasher gives a learner's state the hash that the ledger records. A phase keeps the one that it began with.
+// A hasher gives a learner's state the hash that the ledger records. A phase keeps the hasher that it began with.
 type hasher func() hash.Hash
 
 // checksum is HighwayHash under a public key, which is several times as fast as SHA-256. Every replica hashes the whole
@@ -20,8 +20,9 @@ func checksum() hash.Hash {
 	return h
 }
 
-// newHasher chooses for a phase that has not begun. Sites do not trust each other and derive their masks from the
-// hashes, so they need SHA-256. So does a cluster while one of its replicas may know nothing else.
+// newHasher chooses the hasher of a phase that has not begun. The sites of a joint run do not trust each other, and
+// derive their masks from the hashes, so they need SHA-256. So does a cluster in which a replica may know no other
+// hash.
 func (s *privatePhase) newHasher() hasher {
 	const checksumsSince = 3 // version of a cluster's log
 	if s.view().Admit.Roster != nil || !s.store.ledger.single && s.store.Jobs().LogVersion() < checksumsSince {
@@ -30,7 +31,7 @@ func (s *privatePhase) newHasher() hasher {
 	return checksum
 }
 
-// hasherOf returns the hasher by which a state has this hash, or nil if it has it by none.
+// hasherOf returns the hasher that gives state the hash want, or nil if there is none.
 func hasherOf(state []byte, want ledger.Hash) hasher {
 	for _, h := range []hasher{checksum, sha256.New} {
 		if h.sum(state) == want {

@@ -16,18 +16,18 @@ import (
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
-// Store is the ledger in a state folder, open for what belongs to no running
-// run: data domains, and runs that are given up. One process at a time has it.
+// Store is the open ledger of a state folder. Its methods do what belongs to no running run, such as registering data
+// domains and closing runs. One process at a time can open it.
 type Store struct {
 	stateDir     string
 	lock         *disk.Lock
 	ledger       *raftLedger
 	replicas     Replicas
-	files        *blobs.Node           // of a cluster's replica; nil alone
+	files        *blobs.Node           // nil outside a cluster
 	gathered     map[ledger.RunID]bool // carried runs whose files are here; see Gather
 	known        map[jobs.ID]bool      // jobs that this process has known; see SweepPublic
 	heartbeat    driver.Heartbeat
-	silenceLimit time.Duration // with a replica that does not answer; see RequireLogVersion
+	silenceLimit time.Duration // how long to wait for a replica that does not answer; see RequireLogVersion
 	log          *slog.Logger
 	// publicStarts counts how often this process began to lead a public phase; it is
 	// part of generation numbers.
@@ -57,8 +57,8 @@ func openStore(stateDir string, logger *slog.Logger, wrap func(logStore) logStor
 	return s, nil
 }
 
-// refuseLost refuses a folder without its ledger that holds what only a ledger leads to: with
-// a new one, nothing that was charged would be known.
+// refuseLost refuses a state folder that has no ledger, but has snapshots, tags, runs or keys. Its ledger was lost, and
+// a new one would know none of the charges.
 func refuseLost(stateDir string) error {
 	if replica.HasLog(filepath.Join(stateDir, ledgerFolder)) {
 		return nil
@@ -87,7 +87,7 @@ func openFolder(stateDir string, logger *slog.Logger, wrap func(logStore) logSto
 	return &Store{stateDir: stateDir, lock: held, ledger: l, replicas: replicas, log: logger}, nil
 }
 
-// inCluster reports whether the ledger is a cluster's, be it of one replica so far.
+// inCluster reports whether the ledger is a cluster's, even if that has only one replica so far.
 func (s *Store) inCluster() bool { return !s.ledger.single }
 
 // View returns what the ledger knows.
@@ -103,7 +103,7 @@ func (s *Store) Propose(make func(prev ledger.Hash) ledger.Entry) error {
 	return err
 }
 
-// Refusal is the ledger's own, which would be the same again.
+// A Refusal is an error of the ledger's state machine. Repeating the proposal would give the same error.
 type Refusal struct{ error }
 
 func (r Refusal) Unwrap() error { return r.error }
@@ -129,8 +129,8 @@ func (s *Store) Close() error {
 	return errors.Join(s.ledger.close(), s.lock.Close())
 }
 
-// SessionTurned reports whether a phase is being carried out here, and the last heartbeat of its
-// loop: one every two seconds while it waits, and one after each thing that it does.
+// SessionTurned reports whether a phase is being carried out here, and the last heartbeat of its loop. The loop beats
+// every two seconds while it waits, and after each thing that it does.
 func (s *Store) SessionTurned() (at time.Time, running bool) { return s.heartbeat.Last() }
 
 // versionsOf lists the versions of all data domains.

@@ -6,16 +6,16 @@ import (
 	"slices"
 )
 
-// device is a worker as far as its time for a share goes. It computes whole micro-batches, so a
-// slow one may take longer for one example than the others for all.
+// device models how long a worker takes for a share. A worker computes whole micro-batches, so a slow one may take
+// longer for one example than the others take for all.
 type device struct {
 	speed float64 // examples a second
 	lanes int
 }
 
-// capacity is how many examples it computes within so many seconds.
+// capacity returns how many examples the device computes in the given time.
 func (d device) capacity(seconds float64) float64 {
-	const slack = 1e-9 // for what ends just then
+	const slack = 1e-9 // so that a micro-batch that ends exactly then counts
 	return math.Floor(seconds*usable(d.speed)/float64(d.lanes)+slack) * float64(d.lanes)
 }
 
@@ -26,7 +26,7 @@ func capacity(devices []device, seconds float64) (examples float64) {
 	return examples
 }
 
-// earliest is the least time for which enough holds; it must hold for all longer ones.
+// earliest returns the least time for which enough is true. enough must stay true for all longer times.
 func earliest(enough func(seconds float64) bool) float64 {
 	low, high := 0.0, 1e-9
 	for !enough(high) {
@@ -42,7 +42,7 @@ func earliest(enough func(seconds float64) bool) float64 {
 	return high
 }
 
-// capacities are what each worker computes in the least time in which all compute n examples.
+// capacities returns how many examples each worker computes, in the least time in which they compute n together.
 func capacities(n int, speeds map[string]float64, lanes int) map[string]float64 {
 	var devices []device
 	names := slices.Sorted(maps.Keys(speeds))
@@ -57,8 +57,8 @@ func capacities(n int, speeds map[string]float64, lanes int) map[string]float64 
 	return weights
 }
 
-// expectedTime is that of a step in which each kind of device gets a Poisson number of examples with
-// its mean. The numbers are independent, and the step ends with the last kind.
+// expectedTime returns the expected duration of a step in which device type i gets a Poisson number of examples with
+// the mean means[i]. The numbers are independent, and the step ends when the last type is done.
 func expectedTime(kinds [][]device, means []float64) (seconds float64) {
 	done := func(t float64) float64 {
 		p := 1.0

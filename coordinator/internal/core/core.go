@@ -14,14 +14,14 @@ var ErrStopped = errors.New("stopped as asked; the same command continues")
 type Config struct {
 	Phase           int    // index into the run's phases
 	MinWorkers      int    // below it the run waits; at least 1
-	MaxFailures     int    // failed attempts of one Plan, by no worker that could rest, after which the run stops; at least 1
+	MaxFailures     int    // the run stops after this many failed attempts of one Plan; failures after which a worker rests do not count; at least 1
 	CheckpointEvery int    // charges that may follow a checkpoint; at least 1
 	Generation      uint64 // generations start above it
-	// Kinds has, in a run on several kinds of device, how fast a worker of each is declared
-	// to be against the others; nil: there is one kind.
+	// Kinds has the declared relative speed of a worker of each device type, in a run on several types. It is nil in a
+	// run on one.
 	Kinds map[string]float64
-	// Mixes, in place of Kinds, takes workers of any kind, and of their kinds those that are
-	// fastest together.
+	// Mixes is the alternative to Kinds: it accepts workers of any device type, and uses the types that are fastest
+	// together.
 	Mixes bool
 	Home  string                // the kind that the run began on
 	Lanes func(kind string) int // examples of a micro-batch; nil means 1
@@ -32,9 +32,9 @@ type Core struct {
 	cfg    Config
 	view   ledger.RunView
 	speeds map[string]float64
-	kinds  map[string]string // of the workers' devices
-	rests  map[string]rest   // of workers that failed and did not contribute since
-	plans  int               // that were seen open
+	kinds  map[string]string // each worker's device type
+	rests  map[string]rest   // of the workers that failed and have not contributed since
+	plans  int               // how many Plans have been seen open
 
 	benchmarks benchmarks
 
@@ -42,21 +42,21 @@ type Core struct {
 	busy     bool // an effect's answer is awaited
 	stopping bool
 	finished bool
-	waiting  int // workers ready when Wait was said last, -1 if not waiting
+	waiting  int // the ready workers at the last Wait effect; -1 if not waiting
 
 	generation uint64
 	members    map[string][]uint32 // shares of the running generation, nil if none runs
 	sample     *Sampled            // of the open Plan
 	limits     []limit             // of the open Plan; nil before its first generation, or where there is one kind
-	attempts   uint32              // generations of the open Plan
+	attempts   uint32              // how many generations the open Plan has had
 	failures   int                 // failed attempts of the open Plan
 	sumOf      *ledger.PlanID      // the Plan whose checked sum the caller holds
 	receipt    ledger.ChargeID
-	searched   ledger.ChargeID // its noised sum was looked for and is missing
+	searched   ledger.ChargeID // a charge whose noised sum was looked for and is missing
 	masked     *Masked
 	agreed     *Agreed
 	durable    *Durable
-	ended      bool // by another site
+	ended      bool // another site has ended the phase
 
 	released   int // Commits of the last Release, -1 before
 	checkpoint Mark
@@ -68,8 +68,7 @@ type Mark struct{ Commits, Charges int }
 // NoCheckpoint marks that a phase has none yet.
 var NoCheckpoint = Mark{Commits: -1}
 
-// New returns a core that waits for its first Ledger event. The newest durable
-// checkpoint was made at the mark given.
+// New returns a core that waits for its first Ledger event. checkpoint is where the newest durable checkpoint was made.
 func New(cfg Config, checkpoint Mark) *Core {
 	return &Core{cfg: cfg, speeds: map[string]float64{}, kinds: map[string]string{}, rests: map[string]rest{}, generation: cfg.Generation, waiting: -1, released: -1, checkpoint: checkpoint}
 }
@@ -86,8 +85,7 @@ func (c *Core) Step(e Event) []Effect {
 	return append(out, c.decide()...)
 }
 
-// take updates what the core remembers. Effects come from it only where an
-// event ends something that is under way.
+// take updates the core's state by an event. It returns effects only if the event ends something that is under way.
 func (c *Core) take(e Event) []Effect {
 	switch e := e.(type) {
 	case Ledger:
@@ -100,7 +98,7 @@ func (c *Core) take(e Event) []Effect {
 		return []Effect{Resync{}}
 	case Joined:
 		if _, ok := c.cfg.Kinds[e.Kind]; !ok && c.cfg.Kinds != nil || e.Kind == "" && c.cfg.Mixes {
-			return nil // known by its name alone: what it is comes in a moment
+			return nil // only its name is known yet; its device type follows in a moment
 		}
 		return c.join(e)
 	case Lost:
@@ -148,7 +146,7 @@ func (c *Core) take(e Event) []Effect {
 	return nil
 }
 
-// see adopts a view. Everything that belongs to another Plan is forgotten.
+// see adopts the ledger's view. If the open Plan has changed, it forgets everything about the previous one.
 func (c *Core) see(e Ledger) {
 	before := c.view.Open
 	c.view, c.receipt = e.View, e.Receipt
@@ -161,9 +159,9 @@ func (c *Core) see(e Ledger) {
 	}
 }
 
-// join ends the running generation if the worker has a share of it as another kind of
-// device: shares within a kind are cut by speeds, so that who else is in the sample would
-// decide which kind computes an example.
+// join records a worker. It aborts the running generation if the worker got a share of it with another device type.
+// Within a type, shares are cut by speed, so the rest of the sample would otherwise decide which type computes an
+// example.
 func (c *Core) join(e Joined) []Effect {
 	_, member := c.members[e.Worker]
 	other := c.byKind() && c.kinds[e.Worker] != e.Kind
@@ -213,8 +211,8 @@ func (c *Core) abort(reason string) []Effect {
 	return []Effect{AbortGeneration{c.generation}, Retry{reason}}
 }
 
-// sum takes in a generation's sum if every example of the sample has
-// contributed once. The numbers are private: a mismatch is told without them.
+// sum accepts a generation's sum if every example of the sample has contributed once. The counts are private, so the
+// error for a mismatch does not give them.
 func (c *Core) sum(e SumArrived) []Effect {
 	if c.members == nil || e.Generation != c.generation {
 		return nil
@@ -267,7 +265,7 @@ func (c *Core) decide() []Effect {
 	}
 }
 
-// between two steps: release what was committed, then plan the next step.
+// between decides between two steps: it releases what was committed, and then plans the next step.
 func (c *Core) between() []Effect {
 	p := c.phase()
 	if p.Complete {
@@ -289,8 +287,8 @@ func (c *Core) between() []Effect {
 	return c.plan()
 }
 
-// plan proposes the next step's Plan, or a step's next Plan. A phase without
-// a charge left for it ends short.
+// plan proposes a Plan: for the next step, or again for a step whose charge was lost. A phase that has no charge left
+// for it ends short.
 func (c *Core) plan() []Effect {
 	p := c.phase()
 	if p.Short() {
@@ -323,7 +321,7 @@ func (c *Core) save() []Effect {
 	return c.await(Checkpoint{c.checkpoint})
 }
 
-// computing: the Plan has no charge. It is retried for ever with one sample.
+// computing decides while the open Plan has no charge. Every retry of the Plan has the same sample.
 func (c *Core) computing(open *ledger.OpenPlan) []Effect {
 	switch {
 	case c.stopping:
@@ -374,9 +372,9 @@ func (c *Core) abandon() []Effect {
 	return c.finish(ErrStopped)
 }
 
-// charged: the noise is paid for. It is added once, by the holder of the
-// receipt; whoever has neither receipt nor noised sum begins a new Plan. A share
-// that may have been sent is exchanged until there is a total, or a smaller roster.
+// charged decides once the open Plan's noise is paid for. The noise is added once, by the holder of the receipt. A
+// leader with neither the receipt nor the noised sum begins a new Plan. In a joint run, a share that may have been sent
+// is exchanged until there is a total or the roster shrinks.
 func (c *Core) charged(open *ledger.OpenPlan) []Effect {
 	switch {
 	case c.durable != nil && c.durable.Charge == open.Charge:

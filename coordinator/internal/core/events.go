@@ -54,8 +54,8 @@ type Failed struct {
 type Sampled struct {
 	Plan ledger.PlanID
 	IDs  []uint32
-	// KindCoins are the examples' own, uniform and independent of the sample; only a run on
-	// several kinds of device needs them.
+	// KindCoins has a uniform random number for each example, independent of the sample. Only a run on several device
+	// types needs them; see kinds.go.
 	KindCoins []uint64
 }
 
@@ -66,21 +66,21 @@ type SumArrived struct {
 	Count      int64
 }
 
-// Durable answers AddNoise, and FindNoised if there was something: the noised
-// sum of a charge is durable under Blob and leads to NewState.
+// Durable answers AddNoise, and a FindNoised that found the sum: the noised sum of a charge is durable under Blob and
+// leads to NewState.
 type Durable struct {
 	Charge         ledger.ChargeID
 	Blob, NewState ledger.Hash
 }
 
-// Masked answers both in a joint phase, in the place of Durable: the masked share of a charge is
-// durable under Blob.
+// Masked answers AddNoise and FindNoised in a joint phase, instead of Durable: the masked share of a charge is durable
+// under Blob.
 type Masked struct {
 	Charge ledger.ChargeID
 	Blob   ledger.Hash
 }
 
-// Agreed answers Exchange for a Plan without its Bind: the sites have these shares.
+// Agreed answers Exchange for a Plan that has no Bind yet. Attempt identifies the shares that the sites have.
 type Agreed struct {
 	Charge  ledger.ChargeID
 	Attempt ledger.Hash
@@ -94,8 +94,8 @@ type Ended struct{}
 
 // Benchmarked answers Benchmark.
 type Benchmarked struct {
-	Speeds  map[string]float64 // examples per second, of those who could tell
-	Seconds float64            // that it took
+	Speeds  map[string]float64 // examples per second, of the workers that could measure it
+	Seconds float64            // how long the benchmark took
 }
 
 // Done answers Release and Checkpoint.
@@ -133,7 +133,7 @@ type Effect interface{ effect() }
 type ProposePlan struct {
 	Phase string
 	Step  uint64
-	// Arithmetic names the kinds that a run which mixes would take now; empty without workers.
+	// Arithmetic names the device types that a run with Config.Mixes would use now; empty without workers.
 	Arithmetic string
 }
 
@@ -177,7 +177,7 @@ type StartGeneration struct {
 	Attempt    uint32 // how often this Plan was started before
 	Plan       ledger.OpenPlan
 	Shares     map[string][]uint32
-	Arithmetic string // names the kinds that have coins, in a run that mixes
+	Arithmetic string // with Config.Mixes, the device types among which the sample is divided
 }
 
 // Benchmark asks idle workers to time the phase's work on public images. Answer: Benchmarked.
@@ -193,18 +193,17 @@ type AddNoise struct {
 	Generation uint64
 }
 
-// FindNoised looks for the durable noised sum of a charged Plan, and if it is
-// whole computes the new state. That of a stale Plan may be at another site. Answer: Durable, Missing,
-// or Done after Stop.
+// FindNoised looks for the durable noised sum of a charged Plan and, if it is whole, computes the new state. For a
+// stale Plan the sum may be at another site. Answer: Durable, Missing, or Done after Stop.
 type FindNoised struct{ Plan ledger.OpenPlan }
 
-// Exchange sends the masked share of a Plan that has its Send, waits for the total of all sites,
-// computes the new state and makes the total durable. Before its Bind it only waits for their tickets.
-// Answer: Agreed, Durable, Ended, or Done after Stop.
+// Exchange sends the masked share of a Plan that has its Send, waits for the total of all sites, computes the new state
+// and makes the total durable. If the Plan has no Bind yet, it only waits for the other sites' tickets. Answer: Agreed,
+// Durable, Ended, or Done after Stop.
 type Exchange struct{ Plan ledger.OpenPlan }
 
-// Release broadcasts the state after so many Commits. Its Commit is accepted.
-// Answer: Done.
+// Release broadcasts the state after the given number of Commits, the last of which the ledger has accepted. Answer:
+// Done.
 type Release struct {
 	Commits int
 	State   ledger.Hash

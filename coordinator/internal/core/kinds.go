@@ -6,22 +6,23 @@ import (
 	"slices"
 )
 
-// A run on several kinds of device. Their integers of one example differ by rounding, so
-// that which kind computes an example must not depend on who else is in the sample: were
-// the sample cut by the workers' speeds, as it is within a kind, one example more would
+// This file divides a sample among several device types, called kinds here.
+//
+// Two types round an example's integers differently, so the type that computes an example must not depend on who else
+// is in the sample. If the sample were cut by the workers' speeds, as it is within one type, one more example would
 // move others across the cut, and the sum would change by far more than one contribution.
-// So every example has a coin of its own, and each kind the coins between two limits. The
-// limits are a function of the config, or of benchmarks, and of which workers are there.
+//
+// So every example has a random coin of its own, and each type gets the coins between two limits. The limits depend
+// only on the config or on benchmarks, and on which workers are there.
 
-// limit says that a kind computes the examples whose coins are below it, and not below
-// that of the kind before.
+// A limit gives a device type the examples whose coins lie between the previous limit and below.
 type limit struct {
 	kind  string
-	below float64 // of 2⁶⁴; the last one's is not looked at
+	below float64 // as a fraction of 2⁶⁴; ignored in the last limit
 }
 
-// limitsOf gives each kind that has workers as many coins as its workers compute, by the
-// speeds that the config declares.
+// limitsOf gives each device type a share of the coins in proportion to the declared speeds of its workers. kinds maps
+// each worker to its type.
 func limitsOf(declared map[string]float64, kinds map[string]string) []limit {
 	capacity, total := map[string]float64{}, 0.0
 	for _, kind := range kinds {
@@ -47,9 +48,8 @@ func kindOf(limits []limit, coin uint64) string {
 	return limits[len(limits)-1].kind
 }
 
-// divide gives the sample to the workers that take part. The limits hold for a Plan, also
-// when it is tried again; only where a kind has lost its last worker do the others compute
-// the whole sample anew.
+// divide divides the sample among the workers that take part. A Plan keeps its limits when it is retried, unless a
+// device type has lost its last worker. Then the other types compute the whole sample anew.
 func (c *Core) divide(speeds map[string]float64) map[string][]uint32 {
 	kinds := c.kindsOf(speeds)
 	if !c.byKind() {
@@ -76,7 +76,7 @@ func (c *Core) divide(speeds map[string]float64) map[string][]uint32 {
 // byKind reports whether workers may be of several kinds.
 func (c *Core) byKind() bool { return c.cfg.Kinds != nil || c.cfg.Mixes }
 
-// kindsOf are those of some workers, by their names.
+// kindsOf returns the device type of each worker in speeds.
 func (c *Core) kindsOf(speeds map[string]float64) map[string]string {
 	kinds := map[string]string{}
 	for name := range speeds {

@@ -9,28 +9,28 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 )
 
-// A run that mixes takes the kinds of device that are fastest together. Their limits decide how
-// each example is rounded, so they must not depend on any sample: they are a function of the nominal
-// batch and of benchmarks, which idle workers run on public images at steps that follow from earlier
-// benchmarks. The speeds that workers announce are timed on private steps, and share a sample out
-// within a kind only.
+// A run with Config.Mixes uses the device types that are fastest together. The limits between types decide how each
+// example is rounded, so they must not depend on any sample. They follow from the nominal batch and from benchmarks,
+// which idle workers run on public images; when a benchmark is due depends only on earlier benchmarks. The speeds that
+// workers announce are timed on private steps, so they only divide a sample within one type.
 
 const (
-	// Benchmarks are repeated after so many steps at least, and take this part of the time at most.
+	// Benchmarks are at least benchmarkEvery steps apart, and take at most the fraction benchmarkShare of the time.
 	benchmarkEvery = 20
 	benchmarkShare = 0.02
-	// leastGain is the part of a step's time that one more kind must save: one kind gives the same bits.
+	// leastGain is the fraction of a step's time that a further device type must save, since a single type has the
+	// advantage of reproducible bits.
 	leastGain = 0.02
-	// mostArithmetic is the longest name that a Plan takes, in bytes.
+	// mostArithmetic is the longest Arithmetic that a Plan may have, in bytes.
 	mostArithmetic = 200
 )
 
-// benchmarks are what a core knows of them.
+// benchmarks holds the results of the workers' benchmarks.
 type benchmarks struct {
-	speeds map[string]float64 // of the workers that were asked; 0 where one could not tell
+	speeds map[string]float64 // of the workers that were asked; 0 if one could not measure it
 	due    int                // the Plan before which all are asked again
 
-	// The last call of fastestLimits, which takes milliseconds.
+	// A cache of the last call of fastestLimits, which takes milliseconds.
 	measured map[string][]device
 	limits   []limit
 	seconds  float64
@@ -57,21 +57,21 @@ func (c *Core) benchmark() []Effect {
 
 func (c *Core) benchmarked(e Benchmarked) {
 	c.busy = false
-	cost := e.Seconds // of the next ones; a worker may have known its first answer
+	cost := e.Seconds // of the next benchmarks; this time a worker may have had its answer ready
 	for name, speed := range e.Speeds {
 		if _, asked := c.benchmarks.speeds[name]; asked && speed > 0 {
 			c.benchmarks.speeds[name], cost = speed, max(cost, float64(c.lanes(c.kinds[name]))/speed)
 		}
 	}
-	steps := float64(c.phase().Mechanism.Steps + c.phase().Mechanism.Reserve) // where nothing is known, never again
+	steps := float64(c.phase().Mechanism.Steps + c.phase().Mechanism.Reserve) // if no step time is known, never benchmark again
 	if _, seconds := c.fastest(c.kindsOf(c.active())); seconds > 0 {
 		steps = min(steps, cost/(benchmarkShare*seconds))
 	}
 	c.benchmarks.due = max(c.benchmarks.due, c.plans+max(benchmarkEvery, int(steps)))
 }
 
-// fastest returns the limits with which these workers take the least time for a step, and that
-// time. Without a benchmark of its own kind the run stays there, and the time is 0.
+// fastest returns the limits with which these workers take the least time for a step, and that time. Without a
+// benchmark of the run's own device type, the run stays on that type and the time is 0.
 func (c *Core) fastest(kinds map[string]string) ([]limit, float64) {
 	if len(kinds) == 0 {
 		return nil, 0
@@ -98,7 +98,7 @@ func (c *Core) fastest(kinds map[string]string) ([]limit, float64) {
 	return b.limits, b.seconds
 }
 
-// fastestLimits adds kind after kind, the fastest first, where it saves time.
+// fastestLimits tries the device types from the fastest to the slowest, and keeps each that saves time.
 func fastestLimits(measured map[string][]device, batch float64) (limits []limit, seconds float64) {
 	alone := map[string]float64{}
 	for kind, devices := range measured {
@@ -115,8 +115,8 @@ func fastestLimits(measured map[string][]device, batch float64) (limits []limit,
 	return limits, seconds
 }
 
-// split gives each kind what it computes in one and the same time, less a margin for the variance
-// of its coins, which matters more to a kind with few examples. It tries several margins.
+// split gives each device type the examples that it computes in one common time, less a margin for the variance of its
+// share. The margin matters more to a type with few examples. split tries several margins.
 func split(kinds []string, measured map[string][]device, batch float64) (limits []limit, seconds float64) {
 	var devices [][]device
 	for _, kind := range kinds {

@@ -5,22 +5,22 @@ import (
 	"maps"
 )
 
-// A worker that lives and cannot compute its share rests for some steps: its device
-// may be broken, its disk gone, a neighbour out of its reach. The others carry the
-// run on, and it is tried again at intervals, for what ails it may pass.
+// A worker that is alive but cannot compute its share rests for some steps: its device may be broken, its disk gone, or
+// a neighbour out of reach. The others continue the run. The worker is tried again at growing intervals, since the
+// fault may pass.
 
-// longestRest is in steps. The first rest is the step that the worker failed in;
-// each that follows without a success in between is twice as long.
+// longestRest is the longest rest, in steps. The first rest lasts for the step in which the worker failed. Each further
+// failure without a success in between doubles it.
 const longestRest = 64
 
-// rest is a worker's last one.
+// rest is a worker's most recent rest.
 type rest struct {
 	steps int
 	until int // the first of the phase's Plans in which it takes part again
 }
 
-// sendToRest returns for how many steps, this one among them, the worker takes no
-// part. It is 0 where the others would be too few.
+// sendToRest starts a worker's rest, and returns its length in steps, including this one. It returns 0, and the worker
+// does not rest, if too few others would remain.
 func (c *Core) sendToRest(worker string) (steps int) {
 	active := c.active()
 	if _, ok := active[worker]; !ok || len(active) <= c.cfg.MinWorkers {

@@ -7,9 +7,8 @@ import (
 	"slices"
 )
 
-// share splits the sample among workers so that the last one ends as early as can be, in
-// consecutive pieces. Who computes an example changes no bit of the sum.
-// Every worker has a share, which may be empty.
+// share splits the sample into consecutive pieces, one for each worker, so that the last worker ends as early as
+// possible. A piece may be empty. Within one device type, who computes an example changes no bit of the sum.
 func share(ids []uint32, speeds map[string]float64, lanes int) map[string][]uint32 {
 	if len(speeds) == 0 {
 		return nil
@@ -29,7 +28,7 @@ func share(ids []uint32, speeds map[string]float64, lanes int) map[string][]uint
 	return shares
 }
 
-// usable is s within sane bounds, 1 if a worker's speed is not known.
+// usable clamps a speed to sane bounds. It returns 1 for an unknown speed.
 func usable(s float64) float64 {
 	if !(s > 0) || math.IsInf(s, 0) {
 		return 1

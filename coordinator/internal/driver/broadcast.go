@@ -10,8 +10,8 @@ import (
 	"github.com/dploda/dploda/internal/system/safeguard"
 )
 
-// broadcast is a released state on its way to the workers. The next step is planned
-// meanwhile, and no generation begins before its end.
+// broadcast is a released state on its way to the workers. The next step is planned meanwhile, but no generation begins
+// until the broadcast has ended.
 type broadcast struct {
 	cancel context.CancelFunc
 	result chan error // nil also if it was given up
@@ -35,7 +35,7 @@ func (d *Driver) release(ctx context.Context, e core.Release) ([]core.Event, err
 		defer cancel()
 		defer forget()
 		err := safeguard.Contain(func() error { return workers.Release(ctx, r) })
-		if ctx.Err() != nil { // when stopping, the next opening releases again
+		if ctx.Err() != nil { // after a stop, the next process releases this state again
 			err = nil
 		}
 		b.result <- err
@@ -48,9 +48,9 @@ func (d *Driver) release(ctx context.Context, e core.Release) ([]core.Event, err
 	return append(present, core.Done{}), err
 }
 
-// readyWorkers tells a new core of the workers that the fleet has announced before. It waits
-// until they have the first release: some may still load what this term's last phase
-// released, and nothing announces them when they are ready again.
+// readyWorkers tells a new core about the workers that the fleet announced earlier. It first waits until they have the
+// core's first Release: some may still be loading what the previous phase released, and the fleet does not announce
+// them again afterwards.
 func (d *Driver) readyWorkers() (present []core.Event, err error) {
 	if err := d.awaitBroadcast(); err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (d *Driver) readyWorkers() (present []core.Event, err error) {
 	for _, name := range d.Fleet.Workers() {
 		w := d.Workers[name]
 		w.Kind = cmp.Or(kinds[name], w.Kind)
-		w.Worker = name // also of one whose event has not come yet
+		w.Worker = name // also for a worker whose Joined event has not come yet
 		d.Workers[name], present = w, append(present, w)
 	}
 	return present, nil
@@ -86,7 +86,7 @@ func (d *Driver) awaitBroadcast() error {
 	return d.Arrow("after release")
 }
 
-// cancelBroadcast ends it where nobody needs it any more.
+// cancelBroadcast ends the broadcast under way, if there is one.
 func (d *Driver) cancelBroadcast() {
 	if d.broadcast != nil {
 		d.broadcast.cancel()

@@ -42,13 +42,13 @@ type Driver struct {
 	Dim       int    // coordinates of a sum
 	Log       *slog.Logger
 	Heartbeat *Heartbeat
-	Workers   map[string]core.Joined  // as they said last; it outlives a phase, as a fleet may
+	Workers   map[string]core.Joined  // what each worker last announced; it outlives a phase, as a fleet may
 	Pushes    chan Push               // what a leader publishes; nil without replicas
 	OnLost    func(fleet.Lost)        // may be nil
 	Arrow     func(name string) error // marks a point at which tests crash the process
 
 	State   ledger.Hash // of the learner
-	Applied int         // sums that it has taken in
+	Applied int         // how many sums the learner has applied
 
 	Leadership
 }
@@ -74,7 +74,7 @@ type Push struct {
 var (
 	// ErrDeposed ends a Drive whose process does not lead any more.
 	ErrDeposed = errors.New("this replica of the ledger does not lead")
-	// ErrReplaced ends the work with a fleet in whose place there is another one.
+	// ErrReplaced ends the work with a fleet that another fleet has replaced.
 	ErrReplaced = errors.New("other workers take over")
 	// ErrState says that the learner and the ledger disagree.
 	ErrState = errors.New("the learner is not in the state that the ledger names; close the coordinator and open it again")
@@ -91,8 +91,8 @@ func replaced(f fleet.Fleet) error {
 // NoArrow is the Arrow of a phase that tests do not crash.
 func NoArrow(string) error { return nil }
 
-// Drive feeds the core until it finishes. Effects are carried out in this goroutine, in
-// their order; only noise is drawn and the newest state broadcast beside it.
+// Drive feeds the core until it finishes. Effects are carried out in this goroutine, in their order. Only the drawing
+// of noise and the broadcast of the newest state run concurrently.
 func (d *Driver) Drive(ctx context.Context) error {
 	defer d.cancelBroadcast()
 	d.feed(ctx, d.Phase.LedgerEvent())
@@ -115,7 +115,7 @@ func (d *Driver) Drive(ctx context.Context) error {
 		case <-d.Tenure.Done():
 		case <-tick.C:
 		case p := <-d.Pushes:
-			p.Answer <- nil // of another leader, in a moment known here too
+			p.Answer <- nil // from a new leader, of which this replica will learn in a moment
 		case <-stop:
 			stop = nil
 			d.feed(ctx, core.Stop{})
@@ -183,18 +183,18 @@ func (d *Driver) benchmark(ctx context.Context, e core.Benchmark) ([]core.Event,
 	defer cancel()
 	defer context.AfterFunc(d.Tenure, cancel)()
 	began := time.Now()
-	speeds := d.Fleet.(fleet.Measured).Benchmark(ctx, d.Name, e.Workers) // no other one mixes
+	speeds := d.Fleet.(fleet.Measured).Benchmark(ctx, d.Name, e.Workers) // only a Measured fleet mixes device types
 	return []core.Event{core.Benchmarked{Speeds: speeds, Seconds: time.Since(began).Seconds()}}, nil
 }
 
-// Assign gives a generation to the workers; a holds what only the phase knows of it. It
-// returns neither events nor an error if they have begun.
+// Assign gives a generation to the workers. The argument a holds the fields that only the phase knows. If the workers
+// have begun, Assign returns no event and no error.
 func (d *Driver) Assign(e core.StartGeneration, a fleet.Assignment) ([]core.Event, error) {
 	waited := d.Idle
 	if waited {
 		d.Log.Info("the workers are ready")
 	}
-	if d.Idle = false; waited && d.broadcast == nil { // else its end is reported
+	if d.Idle = false; waited && d.broadcast == nil { // otherwise the broadcast's end is reported
 		d.Phase.Report("")
 	}
 	if err := d.awaitBroadcast(); err != nil {
@@ -213,8 +213,8 @@ func (d *Driver) Assign(e core.StartGeneration, a fleet.Assignment) ([]core.Even
 	return notStarted(d.Fleet, e, err), nil
 }
 
-// notStarted tells the core why a generation could not begin: of the workers that
-// the fleet no longer counts as ready, or of err where all of them are.
+// notStarted tells the core why a generation could not begin: it returns Lost for each worker that is no longer ready
+// or, if all are ready, Failed with err.
 func notStarted(f fleet.Fleet, e core.StartGeneration, err error) (events []core.Event) {
 	ready := f.Workers()
 	for _, name := range slices.Sorted(maps.Keys(e.Shares)) {
@@ -275,7 +275,7 @@ func (d *Driver) Receive(e fleet.Sum) core.Event {
 	return core.SumArrived{Generation: e.Generation, Count: count}
 }
 
-// CheckState refuses a learner that is not where the ledger has it.
+// CheckState returns ErrState unless the learner has the number of commits and the state that the ledger names.
 func (d *Driver) CheckState(commits int, state ledger.Hash) error {
 	if d.Applied != commits || d.State != state {
 		return fmt.Errorf("phase %q: %w", d.Name, ErrState)

@@ -14,19 +14,18 @@ import (
 	"github.com/dploda/dploda/internal/fleet"
 )
 
-// Steps are the steps of a public phase: nothing is sampled, noised or charged. In the
-// place of the ledger the core gets a view in memory, which lasts as long as a leader: a step
-// that it loses is computed again, with the same outcome.
+// Steps are the steps of a public phase: nothing is sampled, noised or charged. Instead of the ledger, the core gets a
+// view in memory, which is lost with the leader. The next leader computes a lost step again, with the same outcome.
 type Steps struct {
 	d       *driver.Driver
 	job     [16]byte
-	parts   int // of a step
+	parts   int // how many parts a step has
 	view    ledger.RunView
 	receipt ledger.ChargeID
 	Sum     []int32 // of the newest generation; nil before it has come
 }
 
-// NewSteps begins where the learner is; for the core, the phase ends after until steps.
+// NewSteps begins at the learner's current step. For the core, the phase ends after until steps.
 func NewSteps(d *driver.Driver, job [16]byte, parts, until int) *Steps {
 	return &Steps{d: d, job: job, parts: parts, view: ledger.RunView{Phases: []ledger.PhaseView{{
 		Mechanism: plan.Mechanism{Phase: d.Name, Dim: d.Dim, Steps: until},
@@ -45,8 +44,8 @@ func (s *Steps) LedgerEvent() core.Event {
 	return core.Ledger{View: v, Receipt: s.receipt}
 }
 
-// enter carries a proposal of the core out. Nothing refuses it: the core proposes
-// only what follows on what the view says.
+// enter applies a proposal of the core to the view. It refuses none, since the core proposes only what follows from the
+// view.
 func (s *Steps) enter(effect core.Effect) {
 	p := &s.view.Phases[0]
 	switch e := effect.(type) {
@@ -75,7 +74,7 @@ func (s *Steps) Do(effect core.Effect) ([]core.Event, error) {
 		}
 		s.enter(e)
 		return []core.Event{s.LedgerEvent()}, nil
-	case core.DrawSample: // of all parts
+	case core.DrawSample: // the sample is all parts
 		ids := make([]uint32, s.parts)
 		for i := range ids {
 			ids[i] = uint32(i)
