@@ -214,7 +214,7 @@ func newTrial(t testing.TB, seed *uint64, steps, reserve int) *trial {
 	return x
 }
 
-// tagsOf are those of images that are words.
+// tagsOf returns the tags of images that are given as words.
 func tagsOf(images ...string) func(key []byte) ([]tags.Tag, error) {
 	return func(key []byte) (sorted []tags.Tag, err error) {
 		for _, image := range images {

@@ -31,7 +31,7 @@ type privatePhase struct {
 	ahead   ledger.ChargeID // the charge of the last sum applied, if its Commit may not be in the ledger
 	mark    core.Mark       // of the checkpoint that the learner was rebuilt from
 
-	// The remaining fields are set only while this replica leads.
+	// The remaining fields belong to a term in which this replica leads.
 	arithmetic string             // of the fleet
 	kinds      map[string]float64 // the fleet's device types and their declared speeds; nil if there is one type
 	mixes      bool               // the core chooses the kinds of each step

@@ -59,19 +59,11 @@ func (e ExactSum) Wipe() {
 // for by one Charge.
 type NoisedSum struct {
 	values []int32
-	plan   ledger.PlanID
-	charge ledger.ChargeID
 }
 
 // Values returns the noised sum modulo 2³², in grid units. The caller owns it;
 // every call returns the same slice.
 func (n NoisedSum) Values() []int32 { return n.values }
-
-// PlanID returns the Plan whose sum this is.
-func (n NoisedSum) PlanID() ledger.PlanID { return n.plan }
-
-// ChargeID returns the Charge that paid for it.
-func (n NoisedSum) ChargeID() ledger.ChargeID { return n.charge }
 
 // AddNoise releases sum: it adds round(N(0, SigmaInt²)) to every coordinate,
 // modulo 2³², independently. The receipt must be of an accepted Charge of the
@@ -124,7 +116,7 @@ func add(sum ExactSum, r ledger.ChargeReceipt, src *Source) (NoisedSum, error) {
 		values[i] += noise[i] // wraps
 	}
 	clear(noise)
-	return NoisedSum{values: values, plan: sum.s.plan, charge: r.ChargeID()}, nil
+	return NoisedSum{values: values}, nil
 }
 
 const redactedSum = "noise.ExactSum(redacted)"

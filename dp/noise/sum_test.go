@@ -73,9 +73,6 @@ func TestAddNoise(t *testing.T) {
 	if !slices.Equal(noised.Values(), want) {
 		t.Error("the released sum is not the exact sum plus the noise modulo 2^32")
 	}
-	if noised.PlanID() != r.PlanID() || noised.ChargeID() != r.ChargeID() {
-		t.Error("the released sum names another plan or charge")
-	}
 	if !slices.Equal(prepared, make([]int32, m.Dim)) || src.key != [32]byte{} || src.drawn != nil || sum.s.values != nil {
 		t.Error("noise, key or exact sum are still in memory")
 	}

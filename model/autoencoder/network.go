@@ -17,7 +17,7 @@ type graph struct {
 
 func newGraph(c Config) graph { return graph{&denoiser.Graph{B: device.NewBuilder()}, c} }
 
-// diffusersEps is that of the group norms in diffusers' autoencoders.
+// diffusersEps is the epsilon of the group norms in diffusers' autoencoders.
 const diffusersEps = 1e-6
 
 // halving is the 3x3 convolution that halves both sides.

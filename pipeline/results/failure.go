@@ -82,7 +82,7 @@ func Inspect(images classifier.Images) Nothing {
 	return ""
 }
 
-// Correlation is that of neighbouring pixels, as Inspect measures it.
+// Correlation returns the correlation of neighbouring pixels, as Inspect measures it.
 func Correlation(images classifier.Images) float64 {
 	mean, _ := common(images, images.Len())
 	_, correlation := apart(images, images.Len(), mean)

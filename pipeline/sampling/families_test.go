@@ -90,7 +90,7 @@ func drawnAndEncoded(t *testing.T, b *pretrained.Base) []safetensors.Tensor {
 	return append(tensors, safetensors.Tensor{Name: "latents", Dims: []int{checkExamples, e.Shape.C, e.Shape.H, e.Shape.W}, Data: slices.Concat(latents...)})
 }
 
-// gradientsOfCheck are those of each example of a run's check, whose target is its own sample.
+// gradientsOfCheck returns the gradients of each example of a run's check, whose target is its own sample.
 func gradientsOfCheck(t *testing.T, r *released) (tensors []safetensors.Tensor) {
 	list, err := task.TrainList(r.base.Config, r.adapter.Spec, device.PerExample)
 	must(t, err)

@@ -27,9 +27,9 @@ type Listing struct {
 	tables   []matchedTable
 }
 
-// label gives the images their classes, which texts holds in words. With nil names the
-// classes are those that occur, by their numbers and then their letters. undeclared says
-// what is wrong with an image of another class.
+// label gives the images their classes; texts has each image's class by name. With nil names, the classes are the ones
+// that occur, sorted by their numbers and then their letters. undeclared says what is wrong with an image of another
+// class.
 func (l *Listing) label(texts, names []string, undeclared string) {
 	if names == nil {
 		occur := map[string]bool{}

@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// ServerTLS is TLS 1.3 with a certificate of this cluster on both sides.
-// protocols are those that the server speaks (ALPN). roles are who may connect;
-// none given means every role.
+// ServerTLS is TLS 1.3 with a certificate of this cluster on both sides. protocols lists what the server speaks (ALPN).
+// roles lists who may connect; none given means every role.
 func (id *Identity) ServerTLS(protocols []string, roles ...Role) *tls.Config {
 	c := id.config(protocols, roles)
 	c.ClientAuth = tls.RequireAnyClientCert

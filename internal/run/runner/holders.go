@@ -10,13 +10,13 @@ import (
 	"github.com/dploda/dploda/internal/system/safeguard"
 )
 
-// holders decides which of a cluster's workers hold a run's images: just those that it began with, or this
-// coordinator's grown folder. A worker with any other superset is refused, since the job would tell it which
-// of its images are the run's.
+// holders decides which of a cluster's workers hold a run's images. A worker must have exactly the images that the run
+// began with, or exactly this coordinator's grown folder. A worker with any other superset is refused, since the job
+// would reveal which of its images belong to the run.
 type holders struct {
 	job    crew.Job
 	key    [32]byte
-	reread func() *rundata.Data // nil if the folder lacks some of the run's images
+	reread func() *rundata.Data // returns nil if the folder lacks some of the run's images
 
 	mu           sync.Mutex
 	begun, grown holding
@@ -30,8 +30,8 @@ type holding struct {
 	job    []byte
 }
 
-// restPerRead is how many times longer than its last reading a coordinator waits before the next one, so that a worker
-// with wrong images cannot keep it busy.
+// After reading its folder, a coordinator waits restPerRead times as long as that took before it reads again, so that a
+// worker with wrong images cannot keep it busy.
 const restPerRead = 10
 
 func newHolders(p *prepared, job crew.Job) *holders {
@@ -56,7 +56,7 @@ func newHolders(p *prepared, job crew.Job) *holders {
 func (h *holders) holdingOf(data *rundata.Data, added, testAdded []int) holding {
 	job := h.job
 	job.Added, job.TestAdded = added, testAdded
-	content, _ := json.Marshal(job) // hire has encoded it
+	content, _ := json.Marshal(job) // cannot fail: hire has encoded the same job
 	return holding{data.Answer(h.key), content}
 }
 
@@ -76,11 +76,11 @@ func (h *holders) admit(proves func(digest [32]byte) bool) (job []byte, ok bool)
 	return nil, false
 }
 
-// follow learns what the folder has gained.
+// follow reads the folder again, and updates h.grown.
 func (h *holders) follow() {
 	began := time.Now()
 	var grown *holding
-	_ = safeguard.Contain(func() error { // the worker then stays refused
+	_ = safeguard.Contain(func() error { // after a panic the worker stays refused
 		if data := h.reread(); data != nil && data.Whole != nil {
 			grown = new(h.holdingOf(data.Whole, data.Train.Added(), data.Scored.Added()))
 		}

@@ -34,8 +34,8 @@ func storedIdentity(s *session) (*rundir.Identity, error) {
 	return id, err
 }
 
-// followIdentity gives the plan the mechanisms that the run was admitted with, and refuses another base
-// than it began with.
+// followIdentity gives the plan the mechanisms that the run was admitted with, and refuses a base that differs from the
+// one that the run began with.
 func followIdentity(s *session, id *rundir.Identity) error {
 	if !id.Headroom {
 		s.DropHeadroom()
@@ -60,7 +60,8 @@ func draftIdentity(resolved *runplan.Plan, data *rundata.Data) *rundir.Identity 
 	return id
 }
 
-// asBegun returns those of the images that the run began with, or nil if one of them is gone or changed.
+// asBegun returns data without the images that were added since the run began. It returns nil if one of the run's
+// images is gone or changed.
 func asBegun(s *session, id *rundir.Identity, data *rundata.Data) *rundata.Data {
 	if begun := data.AsBegun(id); begun != nil || id.Inventory != nil {
 		return begun
@@ -104,7 +105,7 @@ func checkSameBase(resolved *runplan.Plan, id *rundir.Identity) error {
 		return nil
 	}
 	if then.Knowledge = ""; began == runplan.BaseDigest(&then) {
-		return nil // the run does without what was added since
+		return nil // the base has only gained an encoder or public images, which the run does not use
 	}
 	if then.Traits = then.Traits.WithoutScheduler(); began == runplan.BaseDigest(&then) {
 		return fmt.Errorf("this run overlooked the scheduler of base %s, and trained it as another type of network than "+
@@ -115,7 +116,7 @@ func checkSameBase(resolved *runplan.Plan, id *rundir.Identity) error {
 		then.Source)
 }
 
-// updateVersion says once that the run goes on with another version of the contributions than it began with.
+// updateVersion tells the user, once, that task.Version has changed since the run began, and records the new version.
 func updateVersion(s *session, id *rundir.Identity) error {
 	const sinceAbsent = 2 // the task.Version since which dpsgd.AbsentShare counts
 	if dpsgd.AbsentShare(s.Spec.Finetune) > 0 && id.Contributions < sinceAbsent {
@@ -131,15 +132,15 @@ func updateVersion(s *session, id *rundir.Identity) error {
 	return storeIdentity(s.folder, id)
 }
 
-// testRunID makes everything that depends on a run's id a function of the seed.
+// testRunID derives a run's id from the test seed, so that everything which depends on the id is reproducible.
 func testRunID(testSeed uint64) (id [16]byte) {
 	sum := sha256.Sum256(binary.LittleEndian.AppendUint64([]byte("test run "), testSeed))
 	copy(id[:], sum[:])
 	return id
 }
 
-// drawID returns the id that the draws of samples depend on: the run's own or, in test mode, the same
-// for every run with the seed, whatever the ledger calls it.
+// drawID returns the id from which the synthetic images' random draws follow. It is the run's id or, in test mode, an
+// id that depends only on the seed.
 func (p *prepared) drawID() [16]byte {
 	if p.testMode {
 		return testRunID(*p.opts.TestSeed)

@@ -48,8 +48,9 @@ func (d *Data) AsBegun(id *rundir.Identity) *Data {
 	return begun
 }
 
-// AsTagged is AsBegun for a stored run without an inventory, whose images the state folder knows by their tags.
-// The fingerprint decides as always. Tags say nothing of paths, so of equal images the first ones are tried, and then the last.
+// AsTagged is AsBegun for a stored run without an inventory, whose images the state folder knows by their tags. The
+// fingerprint still decides. Tags say nothing about paths, so where several images are equal it first tries keeping the
+// earliest, and then the latest.
 func (d *Data) AsTagged(id *rundir.Identity, key []byte, known []tags.Tag) *Data {
 	var now [2][]dataset.ImageTags // of the training images, and of the scored ones
 	for i, set := range d.Sets() {
@@ -105,7 +106,7 @@ func (s *Set) without(added []int) *Set {
 	return &Set{images, units, added}
 }
 
-// Added returns the numbers in Data.Whole of the images that the set leaves out. The set may be nil.
+// Added returns the indices in Data.Whole of the images that the set leaves out. The set may be nil.
 func (s *Set) Added() []int {
 	if s == nil {
 		return nil

@@ -13,8 +13,8 @@ import (
 
 // Encoding computes the latents of a run's images.
 //
-// It takes all of them before the first step. If a worker computed one when a step first asked for
-// it, the steps' times would tell which images had been sampled before.
+// It encodes all images before the first step. If a worker encoded an image when a step first needed it, the steps'
+// times would reveal which images had been sampled before.
 type Encoding struct {
 	*runplan.Plan
 	Device   device.Device
@@ -24,7 +24,7 @@ type Encoding struct {
 	Progress func(done, of int)
 }
 
-// Latents returns those of the images, or nil where the network sees pixels.
+// Latents returns the images' latents, or nil if the network sees pixels.
 func (e Encoding) Latents(ctx context.Context, images dataset.Dataset) (*autoencoder.Latents, error) {
 	a := e.Base.Autoencoder
 	if a == nil {
@@ -34,10 +34,10 @@ func (e Encoding) Latents(ctx context.Context, images dataset.Dataset) (*autoenc
 	if err != nil {
 		return nil, err
 	}
-	const groupsEach = 4 // of lanes, for each thread between two waits for one another
+	const groupsEach = 4 // groups of lanes that each thread encodes between two barriers
 	values, err := e.Kept.Derive(e.Folder, images, dataset.Derivation{
-		// The shares of a step are cut by the workers' speeds: an example's integers must not depend on
-		// which worker of a kind it goes to, nor on what that one has kept.
+		// The name keys the cache. It has all that a latent's bits depend on, because an example's integers must not
+		// depend on which worker of a device type gets it, nor on what that worker has cached.
 		Name: fmt.Sprintf("latents by autoencoder %s on %s, contributions %d", a.Hash, e.Device.Kind(), task.Version),
 		Size: encoder.Shape.Len(), AtOnce: groupsEach * encoder.Streams() * e.Device.Lanes(), Progress: e.Progress,
 		Compute: func(ids []int) ([][]float32, error) { return encoder.Encode(ctx, images, ids) },

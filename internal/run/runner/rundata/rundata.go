@@ -40,14 +40,14 @@ type Data struct {
 	Scored *Set
 	// Whole also has the images that the folder has gained since the run began; nil if there are none.
 	Whole *Data
-	// Unusable says what Open has passed over; it is nil if that is nothing.
+	// Unusable is the error for the files that Open has skipped; nil if it skipped none.
 	Unusable error
 
 	apart bool // config.RunSpec.SplitsApart
 }
 
-// Open reads the images of the private phases, and their units. For a run that has begun it passes over what cannot
-// be used, such as a new class or a file that is half copied: the fingerprint tells whether that was the run's.
+// Open reads the images of the private phases, and their units. For a run that has begun it skips what cannot be used,
+// such as a new class or a half-copied file. The fingerprint then shows whether any of the run's own images is missing.
 func (s Source) Open() (*Data, error) {
 	d, err := s.open()
 	if err == nil || !s.Reader.Begun {
@@ -89,7 +89,8 @@ func (d *Data) setApart() {
 // OpenTest reads the folder's test images.
 func (s Source) OpenTest() (dataset.Dataset, error) { return s.reader().Test(s.Spec.Data, s.Folder) }
 
-// reader tells the owner of a begun run how to finish it if its files cannot be read.
+// reader returns s.Reader. For a run that has begun, it adds advice on finishing the run to errors about unreadable
+// files.
 func (s Source) reader() inputs.Reader {
 	if s.Reader.Begun {
 		s.Reader.Remedy = stored.MisreadRemedy
@@ -173,18 +174,19 @@ func CheckShape(p *runplan.Plan, name string, images dataset.Dataset) error {
 		"another base", found, p.Base.Source, want[0], want[1], want[2])
 }
 
-// CachingReader returns a reader that keeps decoded images and their tags in a state folder; "": nowhere.
+// CachingReader returns a reader that caches decoded images and their tags in a state folder. With "" it caches
+// nothing.
 func CachingReader(state string) inputs.Reader {
 	kept := KeptIn(state)
 	if state != "" {
-		if site, err := tags.Open(state, 1); err == nil { // 1: no key is made here
+		if site, err := tags.Open(state, 1); err == nil { // claiming one version keeps Open from making a key
 			kept.Key = site.Key()
 		}
 	}
 	return inputs.Reader{Kept: kept}
 }
 
-// KeptIn returns a cache of decoded images in a private folder of this machine; "": none.
+// KeptIn returns a cache of decoded images in a private folder of this machine. With "" it returns no cache.
 func KeptIn(folder string) dataset.Kept {
 	if folder == "" {
 		return dataset.Kept{}

@@ -58,8 +58,9 @@ func (d *Data) ParallelCopies(p *runplan.Plan) int {
 	return n
 }
 
-// CheckDisjoint checks the premise of parallel composition, and counts the test images that have a copy among the
-// training images. Images in arrays have no names, so an array that is read for both shows only by its pixels.
+// CheckDisjoint checks the premise of parallel composition, that no image is in both sets, and counts the test images
+// that have a copy among the training images. Images in arrays have no paths, so only equal pixels show that one array
+// is read for both sets.
 func CheckDisjoint(test, train dataset.Dataset) (int, error) {
 	n := dataset.CountAmong(test, train)
 	if n > 0 && (n >= min(test.Len(), train.Len()) || countAmong(pathsOf(test), pathsOf(train)) > 0) { // as after a manifest was edited
@@ -69,7 +70,7 @@ func CheckDisjoint(test, train dataset.Dataset) (int, error) {
 	return n, nil
 }
 
-// countAmong counts the values of some that all has too.
+// countAmong counts the values in some that also occur in all.
 func countAmong[T comparable](some, all []T) (n int) {
 	known := map[T]bool{}
 	for _, v := range all {

@@ -19,7 +19,7 @@ import (
 type heldImages struct {
 	*rundata.Data
 	key      [32]byte // the run's crew.ChallengeKey
-	digest   [32]byte // under key; zero until a challenge asks for it
+	digest   [32]byte // of the images under key; zero until a challenge asks for it
 	recalled bool     // they were found by the worker's own inventory
 	matched  bool     // they have the job's fingerprint
 }
@@ -35,7 +35,7 @@ func (w *Provider) Digest(challenge []byte, inquiry bool) ([32]byte, error) {
 		w.inquiring.Lock()
 		defer w.inquiring.Unlock()
 		held, err := w.readChallenged(c)
-		if err == nil { // the job is a new one
+		if err == nil { // an inquiry is about a new job, which may skip no file
 			err = held.Unusable
 		}
 		return held.digest, err
