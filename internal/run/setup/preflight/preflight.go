@@ -201,6 +201,7 @@ func (d Data) fewUnits() *problem.Problem {
 }
 
 func (d Data) emptyClass() *problem.Problem {
+	d.Units = dataset.EachImage(d.Images.Len()) // also those that are left out as copies, which another check names
 	units, _ := d.classSizes()
 	if !slices.Contains(units, 0) {
 		return nil
