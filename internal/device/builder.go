@@ -15,6 +15,7 @@ type Builder struct {
 	outputs []NamedValue
 	scaled  map[Value]float32 // see ScaleGradient
 	size    int               // trainable coordinates so far
+	borrows bool              // see BorrowWeights
 	err     error
 }
 
@@ -50,6 +51,11 @@ func (b *Builder) Param(name string, trainable bool, dims ...int) ParamID {
 	b.params = append(b.params, p)
 	return ParamID(len(b.params) - 1)
 }
+
+// BorrowWeights promises that nobody changes the values that [Executable.SetParam] is given for frozen
+// parameters, so that a device need not copy them. It is for networks that would not fit memory twice. A
+// device may compute such a list in another way, and so to other bits.
+func (b *Builder) BorrowWeights() { b.borrows = true }
 
 // Input declares an input of float32 data.
 func (b *Builder) Input(name string, s Shape) Value {
@@ -209,24 +215,34 @@ func (b *Builder) Concat(x, y Value) Value {
 	return b.record(z, &Concat{Z: z, X: x, Y: y})
 }
 
-// Attention is softmax(qᵀk/√d)·v over the pixels, in each of the heads of d =
-// C/heads channels (Vaswani et al. 2017, equation 1).
+// Attention is softmax(qᵀk/√d)·v over the pixels of k, in each of the heads of d = C/heads channels
+// (Vaswani et al. 2017, equation 1). k and v may have other pixels than q.
 func (b *Builder) Attention(q, k, v Value, heads int) Value {
-	s := b.Shape(q)
+	return b.attention(Attention{Q: q, K: k, V: v, Heads: heads})
+}
+
+// CausalAttention is self-attention in which no pixel sees a later one.
+func (b *Builder) CausalAttention(q, k, v Value, heads int) Value {
 	b.checkSame("attend with", q, k)
-	b.checkSame("attend with", q, v)
-	if heads < 1 || s.C%heads != 0 {
-		b.fail("%d heads do not divide %d channels", heads, s.C)
-		return q
+	return b.attention(Attention{Q: q, K: k, V: v, Heads: heads, Causal: true})
+}
+
+func (b *Builder) attention(o Attention) Value {
+	q, k := b.Shape(o.Q), b.Shape(o.K)
+	if q.C != k.C {
+		b.fail("cannot attend with %v and %v", q, k)
 	}
-	y := b.value(s)
-	tokens := s.H * s.W
-	kept := heads
-	if int64(heads)*int64(tokens)*int64(tokens) > maxKeptScores {
-		kept = 1
+	b.checkSame("attend with", o.K, o.V)
+	if o.Heads < 1 || q.C%o.Heads != 0 {
+		b.fail("%d heads do not divide %d channels", o.Heads, q.C)
+		return o.Q
 	}
-	p := b.value(Shape{kept, tokens, tokens})
-	return b.record(y, &Attention{Y: y, P: p, Q: q, K: k, V: v, Heads: heads, Keep: kept == heads})
+	scores := Shape{o.Heads, q.H * q.W, k.H * k.W}
+	if int64(scores.C)*int64(scores.H)*int64(scores.W) > maxKeptScores {
+		scores.C = 1
+	}
+	o.Y, o.P, o.Keep = b.value(q), b.value(scores), scores.C == o.Heads
+	return b.record(o.Y, &o)
 }
 
 // maxKeptScores bounds the attention probabilities that are kept for the
@@ -264,9 +280,7 @@ func (b *Builder) MaxPoolWide(x Value) Value {
 // Embedding is the given row of table [rows, d], as {d,1,1}.
 func (b *Builder) Embedding(table ParamID, row Index) Value {
 	d := b.dims(table, 2)
-	if n := b.index(row).N; n > d[0] {
-		b.fail("index %q reaches %d, embedding %q has %d rows", b.index(row).Name, n, b.name(table), d[0])
-	}
+	b.checkRows(table, d[0], row)
 	y := b.value(Shape{d[1], 1, 1})
 	return b.record(y, &Embedding{Y: y, Table: table, Row: row})
 }
@@ -352,6 +366,12 @@ func (b *Builder) checkVector(role string, p ParamID, n int) {
 	}
 	if d := b.dims(p, 1); d[0] != n {
 		b.fail("%s %q has %d elements, not %d", role, b.name(p), d[0], n)
+	}
+}
+
+func (b *Builder) checkRows(table ParamID, rows int, row Index) {
+	if n := b.index(row).N; n > rows {
+		b.fail("index %q reaches %d, embedding %q has %d rows", b.index(row).Name, n, b.name(table), rows)
 	}
 }
 

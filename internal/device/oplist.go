@@ -14,6 +14,7 @@ type OpList struct {
 	Inputs  []NamedValue
 	Indexes []NamedIndex
 	Outputs []NamedValue
+	Borrows bool // see [Builder.BorrowWeights]
 
 	params []Param
 	size   int
@@ -109,7 +110,7 @@ func (b *Builder) attached(ops []forwardOp) (kept []forwardOp) {
 
 func (b *Builder) list(mode GradMode) *OpList {
 	return &OpList{
-		Mode: mode, Shapes: append([]Shape(nil), b.shapes...),
+		Mode: mode, Borrows: b.borrows, Shapes: append([]Shape(nil), b.shapes...),
 		Inputs: append([]NamedValue(nil), b.inputs...), Indexes: append([]NamedIndex(nil), b.indexes...),
 		Outputs: append([]NamedValue(nil), b.outputs...),
 		params:  append([]Param(nil), b.params...), size: b.size,
@@ -218,12 +219,12 @@ func (l *OpList) OpFLOPs(op Op) int64 {
 	case *SelfAttentionBackward:
 		return 8 * int64(o.Tokens) * int64(l.Shapes[o.Y].C)
 	case *Attention:
-		return 2 * l.attentionFLOPs(o.Q)
+		return 2 * l.attentionFLOPs(o.Q, o.K)
 	case *AttentionBackward:
-		n := l.attentionFLOPs(o.Q) // of the probabilities
+		n := l.attentionFLOPs(o.Q, o.K) // of the probabilities
 		for _, v := range []Value{o.DQ, o.DK, o.DV} {
 			if v != NoValue {
-				n += l.attentionFLOPs(o.Q)
+				n += l.attentionFLOPs(o.Q, o.K)
 			}
 		}
 		return n
@@ -252,7 +253,6 @@ func joined(in, out, kernel, stride, pad int) int {
 
 // attentionFLOPs is one product of queries and keys or of probabilities and
 // values, over all heads.
-func (l *OpList) attentionFLOPs(q Value) int64 {
-	s := l.Shapes[q]
-	return 2 * int64(s.Len()) * int64(s.H*s.W)
+func (l *OpList) attentionFLOPs(q, k Value) int64 {
+	return 2 * int64(l.Shapes[q].Len()) * int64(l.Shapes[k].H*l.Shapes[k].W)
 }

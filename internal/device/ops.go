@@ -130,11 +130,11 @@ type SliceChannels struct {
 }
 
 // Attention sets Y from the probabilities P of query pixel, key pixel. P holds
-// those of all heads if Keep is set, else it is scratch for one head.
+// those of all heads if Keep is set, else it is scratch for one head. If Causal, a key after its query has probability 0.
 type Attention struct {
 	Y, P, Q, K, V Value
 	Heads         int
-	Keep          bool
+	Keep, Causal  bool
 }
 
 // AttentionBackward sets DQ, DK and DV, any of which may be [NoValue]. Unless
@@ -143,7 +143,7 @@ type Attention struct {
 type AttentionBackward struct {
 	DQ, DK, DV, DP, DY, P, Q, K, V Value
 	Heads                          int
-	Keep                           bool
+	Keep, Causal                   bool
 	AddQ, AddK, AddV               bool // accumulate
 }
 

@@ -110,7 +110,7 @@ func (o *Attention) params() []ParamID { return nil }
 func (o *Attention) backward(r *reverse) {
 	s := r.shape(o.P)
 	s.C = 1
-	b := &AttentionBackward{DY: r.gradient(o.Y), P: o.P, DP: r.scratch(s), Q: o.Q, K: o.K, V: o.V, Heads: o.Heads, Keep: o.Keep}
+	b := &AttentionBackward{DY: r.gradient(o.Y), P: o.P, DP: r.scratch(s), Q: o.Q, K: o.K, V: o.V, Heads: o.Heads, Keep: o.Keep, Causal: o.Causal}
 	if !o.Keep {
 		b.P = r.scratch(s)
 	}

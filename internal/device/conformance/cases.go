@@ -68,6 +68,7 @@ func Cases() []Case {
 	cases = append(cases, composedCases()...)
 	cases = append(cases, attentions()...)
 	cases = append(cases, tokenCases()...)
+	cases = append(cases, transformerCases()...)
 	cases = append(cases, losses()...)
 	return append(cases, networks()...)
 }

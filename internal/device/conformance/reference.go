@@ -10,6 +10,7 @@ import (
 // computes it.
 type Net interface {
 	tokenNet
+	transformerNet
 	Param(name string, trainable bool, dims ...int) device.ParamID
 	Input(name string, s device.Shape) device.Value
 	Index(name string, n int) device.Index
@@ -226,23 +227,30 @@ func (r *reference) Concat(xv, yv device.Value) device.Value {
 	}))
 }
 
-func (r *reference) Attention(qv, kv, vv device.Value, heads int) device.Value {
+func (r *reference) Attention(q, k, v device.Value, heads int) device.Value {
+	return r.attention(q, k, v, heads, false)
+}
+
+func (r *reference) attention(qv, kv, vv device.Value, heads int, causal bool) device.Value {
 	q, k, v := r.values[qv], r.values[kv], r.values[vv]
-	d, t := q.C/heads, q.H*q.W
+	d, queries, keys := q.C/heads, q.H*q.W, k.H*k.W
 	y := newTensor(q.C, q.H, q.W)
 	for h := range heads {
-		for i := range t {
-			p, total := make([]float64, t), 0.0
-			for j := range t {
+		for i := range queries {
+			p, total := make([]float64, keys), 0.0
+			if causal {
+				p = p[:i+1]
+			}
+			for j := range p {
 				for c := h * d; c < (h+1)*d; c++ {
-					p[j] += q.data[c*t+i] * k.data[c*t+j]
+					p[j] += q.data[c*queries+i] * k.data[c*keys+j]
 				}
 				p[j] = math.Exp(p[j] / math.Sqrt(float64(d)))
 				total += p[j]
 			}
 			for c := h * d; c < (h+1)*d; c++ {
-				for j := range t {
-					y.data[c*t+i] += p[j] / total * v.data[c*t+j]
+				for j := range p {
+					y.data[c*queries+i] += p[j] / total * v.data[c*keys+j]
 				}
 			}
 		}

@@ -7,33 +7,30 @@ import (
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 )
 
-// The matrices of one attention head are the scores S[T][T][16], of T query
-// pixels and T key pixels, and values of d channels at T pixels. Each function
+// The matrices of one attention head are the scores S[query][key][16],
+// and values of d channels at the pixels of either. Each function
 // below describes one kind of product of them.
 
 // scores is S[i][j] = Σ_d a[d][i]·b[d][j].
 func scores(s, a, b *layout, d int) *kernel.ProductSpec {
-	t := a.H * a.W
 	return &kernel.ProductSpec{
-		A: a.pixels(), DstO: strided(t, s.row), B: b.pixels(), DstT: strided(t, lanes),
+		A: a.pixels(), DstO: strided(s.H, s.row), B: b.pixels(), DstT: strided(s.W, lanes),
 		Rows: d, Cols: 1, ARow: a.plane, BRow: b.plane,
 	}
 }
 
 // rowsTimes is dst[d][i] = Σ_j S[i][j]·v[d][j].
 func rowsTimes(s, v, dst *layout, d int) *kernel.ProductSpec {
-	t := v.H * v.W
 	return &kernel.ProductSpec{
-		A: strided(t, s.row), DstO: dst.pixels(), B: v.channels(d), DstT: dst.channels(d),
+		A: strided(s.H, s.row), DstO: dst.pixels(), B: v.channels(d), DstT: dst.channels(d),
 		Rows: v.H, Cols: v.W, ARow: v.W * lanes, APix: lanes, BRow: v.row, BPix: lanes,
 	}
 }
 
 // columnsTimes is dst[d][j] = Σ_i S[i][j]·v[d][i].
 func columnsTimes(s, v, dst *layout, d int) *kernel.ProductSpec {
-	t := v.H * v.W
 	return &kernel.ProductSpec{
-		A: strided(t, lanes), DstO: dst.pixels(), B: v.channels(d), DstT: dst.channels(d),
+		A: strided(s.W, lanes), DstO: dst.pixels(), B: v.channels(d), DstT: dst.channels(d),
 		Rows: v.H, Cols: v.W, ARow: v.W * s.row, APix: s.row, BRow: v.row, BPix: lanes,
 	}
 }
@@ -59,14 +56,15 @@ func attentionScale(d int) float32 { return float32(1 / math.Sqrt(float64(d))) }
 type probabilities struct {
 	q, k, p *layout
 	scores  multiply
-	d, t    int
+	d       int
 	keep    bool
+	causal  bool
 	scale   float32
 }
 
-func (c *compiler) probabilities(q, k, p device.Value, heads int, keep bool) *probabilities {
-	r := &probabilities{q: c.layout(q), k: c.layout(k), p: c.layout(p), keep: keep}
-	r.d, r.t = r.q.C/heads, r.q.H*r.q.W
+func (c *compiler) probabilities(q, k, p device.Value, heads int, keep, causal bool) *probabilities {
+	r := &probabilities{q: c.layout(q), k: c.layout(k), p: c.layout(p), keep: keep, causal: causal}
+	r.d = r.q.C / heads
 	r.scale = attentionScale(r.d)
 	r.scores = c.product(scores(r.p, r.q, r.k, r.d), heads)
 	return r
@@ -77,18 +75,26 @@ func (r *probabilities) of(s *stream, head int) []float32 {
 	if !r.keep {
 		head = 0
 	}
-	return r.p.buffer(s)[head*r.p.plane:][:r.t*r.p.row]
+	return r.p.buffer(s)[head*r.p.plane:][:r.p.H*r.p.row]
 }
 
 func (r *probabilities) compute(s *stream, head int) []float32 {
 	p := r.of(s, head)
 	r.scores(s, p, r.q.head(s, head, r.d), r.k.head(s, head, r.d), false)
-	kernel.Softmax(p, r.t, r.t, r.p.row, r.scale)
+	if !r.causal {
+		kernel.Softmax(p, r.p.H, r.p.W, r.p.row, r.scale)
+		return p
+	}
+	for query := range r.p.H {
+		row := p[query*r.p.row:][:r.p.W*lanes]
+		kernel.Softmax(row, 1, query+1, r.p.row, r.scale)
+		clear(row[(query+1)*lanes:])
+	}
 	return p
 }
 
 func (c *compiler) attention(o *device.Attention) step {
-	p := c.probabilities(o.Q, o.K, o.P, o.Heads, o.Keep)
+	p := c.probabilities(o.Q, o.K, o.P, o.Heads, o.Keep, o.Causal)
 	y, v := c.layout(o.Y), c.layout(o.V)
 	mix := c.product(rowsTimes(p.p, v, y, p.d), o.Heads)
 	return func(s *stream) {
@@ -99,7 +105,7 @@ func (c *compiler) attention(o *device.Attention) step {
 }
 
 func (c *compiler) attentionBackward(o *device.AttentionBackward) step {
-	p := c.probabilities(o.Q, o.K, o.P, o.Heads, o.Keep)
+	p := c.probabilities(o.Q, o.K, o.P, o.Heads, o.Keep, o.Causal)
 	dy, v, dp := c.layout(o.DY), c.layout(o.V), c.layout(o.DP)
 	toScores := c.product(scores(dp, dy, v, p.d), o.Heads)
 	var dq, dk, dv *gradientProduct
@@ -120,7 +126,7 @@ func (c *compiler) attentionBackward(o *device.AttentionBackward) step {
 			}
 			ds := dp.buffer(s)
 			toScores(s, ds, dy.head(s, h, p.d), v.head(s, h, p.d), false)
-			kernel.SoftmaxBackward(ds, probs, p.t, p.t, p.p.row, p.scale)
+			kernel.SoftmaxBackward(ds, probs, p.p.H, p.p.W, p.p.row, p.scale)
 			// in this order: a shared gradient is first written, then added to
 			dq.run(s, ds, h, p.d)
 			dk.run(s, ds, h, p.d)

@@ -13,23 +13,25 @@ import (
 func (c *compiler) chooseAttentions() {
 	c.byExample = map[device.Value]kernel.Attention{}
 	choose := func(p device.Value, heads int, values ...device.Value) bool {
-		q := c.layout(values[0])
-		if !kernel.AttentionPays(q.H*q.W, q.C/heads) ||
-			slices.ContainsFunc(values, func(v device.Value) bool { return v != device.NoValue && c.layout(v).halo != halo{} }) {
+		scores, width := c.layout(p), c.layout(values[0]).C/heads
+		a := kernel.Attention{Queries: scores.H, Keys: scores.W, Channels: width, Scale: attentionScale(width), Blocked: c.list.Borrows}
+		if !a.Pays() || slices.ContainsFunc(values, func(v device.Value) bool { return v != device.NoValue && c.layout(v).halo != halo{} }) {
 			return false
 		}
-		c.byExample[p] = kernel.Attention{Pixels: q.H * q.W, Channels: q.C / heads, Scale: attentionScale(q.C / heads)}
+		c.byExample[p] = a
 		return true
 	}
 	kept := map[device.Value]int{} // floats of a head
 	for _, op := range c.list.Ops {
 		switch o := op.(type) {
 		case *device.Attention:
-			choose(o.P, o.Heads, o.Q, o.K, o.V, o.Y)
+			if !o.Causal {
+				choose(o.P, o.Heads, o.Q, o.K, o.V, o.Y)
+			}
 		case *device.AttentionBackward:
 			_, forward := c.byExample[o.P]
 			adds := o.AddQ || o.AddK || o.AddV && !(o.DV == o.DK)
-			if o.Keep && !forward || adds || !choose(o.P, o.Heads, o.Q, o.K, o.V, o.DY, o.DQ, o.DK, o.DV) {
+			if o.Causal || o.Keep && !forward || adds || !choose(o.P, o.Heads, o.Q, o.K, o.V, o.DY, o.DQ, o.DK, o.DV) {
 				delete(c.byExample, o.P)
 				continue
 			}
@@ -68,7 +70,7 @@ func (c *compiler) exampleAttention(o *device.Attention, a kernel.Attention) ste
 	y, q, k, v, kept := c.headView(o.Y, a), c.headView(o.Q, a), c.headView(o.K, a), c.headView(o.V, a), c.keptView(o.P)
 	c.scratch = max(c.scratch, a.ScratchLen(false))
 	return func(s *stream) {
-		for h := range o.Heads {
+		for h, end := s.share.Span(o.Heads); h < end; h++ {
 			a.Forward(y(s, h), q(s, h), k(s, h), v(s, h), kept(s, h), s.scratch)
 		}
 	}
@@ -79,7 +81,7 @@ func (c *compiler) exampleAttentionBackward(o *device.AttentionBackward, a kerne
 	q, k, v, kept := c.headView(o.Q, a), c.headView(o.K, a), c.headView(o.V, a), c.keptView(o.P)
 	c.scratch = max(c.scratch, a.ScratchLen(true))
 	return func(s *stream) {
-		for h := range o.Heads {
+		for h, end := s.share.Span(o.Heads); h < end; h++ {
 			a.Backward(dq(s, h), dk(s, h), dv(s, h), dy(s, h), q(s, h), k(s, h), v(s, h), kept(s, h), s.scratch)
 		}
 	}
@@ -98,7 +100,7 @@ func (r *rewriting) keepScores() {
 			continue
 		}
 		for _, f := range opsOf[*device.Attention](r.Ops) {
-			if !f.Keep && f.Q == o.Q && f.K == o.K && f.V == o.V && f.Heads == o.Heads {
+			if !f.Keep && f.Q == o.Q && f.K == o.K && f.V == o.V && f.Heads == o.Heads && f.Causal == o.Causal {
 				forward, backward := *f, *o
 				forward.Keep, backward.Keep, backward.P, r.Shapes[f.P] = true, true, f.P, all
 				r.replace(f, &forward)

@@ -42,7 +42,7 @@ type compiler struct {
 // newCompiler lays out the values of r, which is a rewriting of l.
 func newCompiler(l *device.OpList, r *rewriting, a arithmetic) (*compiler, error) {
 	c := &compiler{arithmetic: a, list: r, spans: r.Spans(), executed: r.executed}
-	c.store = weightStore{params: r.params, uses: make([][]packedUse, len(r.params))}
+	c.store = weightStore{params: r.params, uses: make([][]packedUse, len(r.params)), borrowed: map[device.ParamID][]float32{}}
 	halos := halos(&r.OpList)
 	r.shareHalos(halos)
 	for v, s := range r.Shapes {
@@ -174,6 +174,9 @@ func (c *compiler) origin(i int) int { return c.list.origins[c.list.Ops[i]] }
 
 func (c *compiler) step(op device.Op) step {
 	if s := c.tokenStep(op); s != nil {
+		return s
+	}
+	if s := c.transformerStep(op); s != nil {
 		return s
 	}
 	if device.ByExample(op) {

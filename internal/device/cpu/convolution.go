@@ -97,6 +97,9 @@ func inputTaps(x *layout, k [2]int, c device.Conv) (taps []int32, base int) {
 
 func (c *compiler) convolution(o *device.Convolution) step {
 	x, y := c.layout(o.X), c.layout(o.Y)
+	if c.list.isBlockedLinear(o.W, o.Kernel, o.Conv) {
+		return c.blockedLinear(y, x, o.W, o.Bias, false, o.Accumulate)
+	}
 	taps, base := inputTaps(x, o.Kernel, o.Conv)
 	conv := c.direct(kernel.ConvGeometry{
 		Cin: x.C, Cout: y.C, Taps: taps, Rows: y.H, Cols: y.W,
@@ -122,6 +125,9 @@ func positions(n int) []int32 {
 // columns; the channels change places.
 func (c *compiler) convolutionData(o *device.ConvolutionData) step {
 	dx, dy := c.layout(o.DX), c.layout(o.DY)
+	if c.list.isBlockedLinear(o.W, o.Kernel, o.Conv) {
+		return c.blockedLinear(dx, dy, o.W, device.NoParam, true, o.Accumulate)
+	}
 	rows, cols := axes(dx.Shape, dy.Shape, o.Kernel, o.Conv)
 	var parts []convolve
 	complete := true // every pixel of dx gets a contribution

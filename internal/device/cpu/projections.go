@@ -77,7 +77,7 @@ func (r *rewriting) selfAttention(o *device.Attention, uses map[device.Value][]d
 // and all frozen, or all trained in a summed list.
 func (r *rewriting) joinable(a selfAttention, all []*device.Convolution) bool {
 	shape, trained := r.Shapes[a.Q], r.params[a.q.W].Trainable
-	if a.Heads != 1 || !kernel.JoiningPays(shape.C, shape.H*shape.W) || trained && r.Mode == device.PerExample {
+	if a.Heads != 1 || r.Borrows || !kernel.JoiningPays(shape.C, shape.H*shape.W) || trained && r.Mode == device.PerExample {
 		return false
 	}
 	return !slices.ContainsFunc([]*device.Convolution{a.q, a.k, a.v, a.out}, func(o *device.Convolution) bool {

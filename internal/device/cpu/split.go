@@ -13,13 +13,21 @@ const leastShare = 1536
 func (c *compiler) splittable(op device.Op) bool {
 	direct := c.bf16 == nil
 	switch o := op.(type) {
-	case *tiledConvolution, *tokenwise, *device.GroupNorm, *device.Dense, *device.SelfAttention, *device.SelfAttentionBackward:
+	case *tiledConvolution, *tokenwise, *device.GroupNorm, *device.Dense, *device.SelfAttention, *device.SelfAttentionBackward,
+		*device.ChannelNorm, *device.ChannelNormBackward, *device.GEGLU, *device.GEGLUBackward:
 		return true
+	case *device.Attention:
+		return c.byExample[o.P].Blocked
+	case *device.AttentionBackward:
+		return c.byExample[o.P].Blocked
 	case *device.GroupNormBackward:
 		return c.list.Mode != device.Summed
 	case *device.Convolution:
-		return direct
+		return direct || c.list.isBlockedLinear(o.W, o.Kernel, o.Conv)
 	case *device.ConvolutionData:
+		if c.list.isBlockedLinear(o.W, o.Kernel, o.Conv) {
+			return true
+		}
 		return direct && o.Conv.Stride <= min(o.Kernel[0], o.Kernel[1]) // or DX is cleared first
 	case *device.ConvolutionWeights:
 		return direct && c.list.Mode == device.PerExample && o.Bias == device.NoParam

@@ -22,6 +22,7 @@ type stream struct {
 	kept       map[any]any  // see perStream
 	transposed *layout      // the output that examples holds
 	examples   []float32
+	tiled      tiledOperands
 	profile    *profile // nil unless someone asked
 }
 

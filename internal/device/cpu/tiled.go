@@ -68,6 +68,9 @@ func (o *tiledConvolution) Writes() (values []device.Value) {
 func (r *rewriting) tileConvolutions(a arithmetic) {
 	pays := func(o *tiledConvolution) bool {
 		x, y := r.Shapes[o.inputs[0].value], r.Shapes[o.results[0].y]
+		if r.borrows(o.layers[0].w) {
+			return kernel.BlockedPays(x.C, y.C, y.H, y.W)
+		}
 		return kernel.TilingPays(x.C, y.C, y.H, y.W) && !a.amxPays(x, y)
 	}
 	for i := 0; i < len(r.Ops); i++ {
@@ -137,18 +140,15 @@ func together(a, b *tiledConvolution) *tiledConvolution {
 }
 
 func (c *compiler) tiledConvolution(o *tiledConvolution) step {
-	plane := c.layout(o.results[0].y)
-	conv := kernel.TiledConv{Tiling: kernel.NewTiling(plane.H, plane.W, o.layers[0].Cin*o.layers[0].Cout)}
-	for _, l := range o.layers {
-		conv.Cin, conv.Cout = max(conv.Cin, l.Column+l.Cin), max(conv.Cout, l.Row+l.Cout)
+	compile, cin, cout := c.packedTiles, 0, 0
+	if c.list.borrows(o.layers[0].w) {
+		compile = c.blockedTiles
 	}
-	if l := o.layers[0]; c.int16 && !c.store.params[l.w].Trainable && kernel.Int16Pays(l.Cin, l.Cout) {
-		conv.Quantized = l.Cin
-	}
-	c.scratch = max(c.scratch, conv.ScratchLen())
-	w := c.store.room(conv.PackedLen())
 	for _, l := range o.layers {
-		c.store.use(packing{param: l.w, tiled: conv, part: l.TiledPart}, w)
+		cin, cout = max(cin, l.Column+l.Cin), max(cout, l.Row+l.Cout)
+	}
+	conv := compile(o, cin, cout, c.layout(o.results[0].y))
+	for _, l := range o.layers {
 		c.executed[l.origin] = algorithm{tiledName, 2 * conv.Products() * int64(l.Cin*l.Cout)}
 	}
 	var biases []weights
@@ -163,7 +163,7 @@ func (c *compiler) tiledConvolution(o *tiledConvolution) step {
 		return layouts[v].view(s)
 	}
 	return func(s *stream) {
-		inputs, results := make([]kernel.TiledInput, 0, 2), make([]kernel.TiledResult, 0, 2)
+		inputs, results := s.tiled.inputs[:0], s.tiled.results[:0]
 		for _, x := range o.inputs {
 			inputs = append(inputs, x.in(s, layouts[x.value]))
 		}
@@ -172,8 +172,36 @@ func (c *compiler) tiledConvolution(o *tiledConvolution) step {
 				View: view(s, y.y), Channels: layouts[y.y].C, Bias: biases[i].of(s), Vector: view(s, y.vector), Addend: view(s, y.addend),
 			})
 		}
-		conv.Run(results, inputs, w.of(s), s.scratch, s.share)
+		conv.run(s, results, inputs)
 	}
+}
+
+// tiledOperands is where a stream lists those of a tiledConvolution, so that a run allocates nothing.
+type tiledOperands struct {
+	inputs  [2]kernel.TiledInput
+	results [2]kernel.TiledResult
+}
+
+// tiles computes a tiledConvolution with its weights.
+type tiles struct {
+	*kernel.Tiling
+	run func(*stream, []kernel.TiledResult, []kernel.TiledInput)
+}
+
+func (c *compiler) packedTiles(o *tiledConvolution, cin, cout int, plane *layout) tiles {
+	l := o.layers[0]
+	conv := kernel.TiledConv{Tiling: kernel.NewTiling(plane.H, plane.W, l.Cin*l.Cout), Cin: cin, Cout: cout}
+	if c.int16 && !c.store.params[l.w].Trainable && kernel.Int16Pays(l.Cin, l.Cout) {
+		conv.Quantized = l.Cin
+	}
+	c.scratch = max(c.scratch, conv.ScratchLen())
+	w := c.store.room(conv.PackedLen())
+	for _, l := range o.layers {
+		c.store.use(packing{param: l.w, tiled: conv, part: l.TiledPart}, w)
+	}
+	return tiles{conv.Tiling, func(s *stream, results []kernel.TiledResult, inputs []kernel.TiledInput) {
+		conv.Run(results, inputs, w.of(s), s.scratch, s.share)
+	}}
 }
 
 // transformable reports whether Winograd's transforms apply to a convolution.

@@ -36,6 +36,8 @@ type weightStore struct {
 	byKey  map[string]weights
 	data   []float32
 	size   int
+	// borrowed are the caller's values of the parameters that convolutions read unpacked.
+	borrowed map[device.ParamID][]float32
 }
 
 type packedUse struct {
@@ -95,6 +97,9 @@ func (w *weightStore) room(n int) weights {
 
 // pack stores a parameter in all its orders.
 func (w *weightStore) pack(p device.ParamID, values []float32) {
+	if _, ok := w.borrowed[p]; ok {
+		w.borrowed[p] = values
+	}
 	for _, u := range w.uses[p] {
 		dst := u.at.in(w.data)
 		switch {

@@ -90,6 +90,9 @@ func (c *compiler) step(op device.Op) step {
 	if s := c.tokenStep(op); s != nil {
 		return s
 	}
+	if s := c.transformerStep(op); s != nil {
+		return s
+	}
 	switch o := op.(type) {
 	case absorbed:
 		return func(*stream) {}

@@ -27,22 +27,37 @@ type TiledPart struct {
 	Backward bool
 }
 
+// tiledTaps are those of a 3x3 kernel.
+const tiledTaps = 9
+
+// steps are the floats between the kernels of two output channels, and of two input channels.
+func (p TiledPart) steps() (out, in int) {
+	if p.Backward {
+		return tiledTaps, p.Cout * tiledTaps
+	}
+	return p.Cin * tiledTaps, tiledTaps
+}
+
 // Pack transforms a part's weights into dst.
 func (c TiledConv) Pack(dst, w []float32, p TiledPart) {
-	const taps = 9
+	outStep, inStep := p.steps()
+	c.pack(dst, w, p, outStep, inStep)
+}
+
+func (c TiledConv) pack(dst, w []float32, p TiledPart, outStep, inStep int) {
 	if p.Column%Lanes != 0 || min(p.Row, p.Column) < 0 || p.Row+p.Cout > c.Cout || p.Column+p.Cin > c.Cin ||
 		p.Column < c.Quantized && p.Cin != c.Quantized {
 		panic(fmt.Sprintf("kernel: a convolution of %d to %d channels has no part %+v", c.Cin, c.Cout, p))
 	}
 	checkLen("packed weights", len(dst), c.PackedLen())
-	checkLen("weights", len(w), p.Cout*p.Cin*taps)
+	checkLen("weights", len(w), p.Cout*p.Cin*tiledTaps)
 	var half [halfLen]float32
 	var kernels [square]float32 // [tap][input channel], and what follows the taps in w
-	outStep, inStep, first, next := p.Cin*taps, taps, 0, Lanes
+	first, next := 0, Lanes
 	if p.Backward {
-		outStep, inStep, first, next = taps, p.Cout*taps, square-Lanes, -Lanes
+		first, next = square-Lanes, -Lanes
 	}
-	plane := View{Data: kernels[min(first, square-taps*Lanes):], Row: 3 * Lanes}
+	plane := View{Data: kernels[min(first, square-tiledTaps*Lanes):], Row: 3 * Lanes}
 	var exact []float32 // a row at all positions, before it is quantized
 	if p.Column < c.Quantized {
 		exact = make([]float32, c.positions()*wholeLanes(p.Cin))
@@ -60,7 +75,7 @@ func (c TiledConv) Pack(dst, w []float32, p TiledPart) {
 			} else {
 				clear(kernels[:])
 				for j := range min(Lanes, p.Cin-i) {
-					for t, v := range from[j*inStep:][:taps] {
+					for t, v := range from[j*inStep:][:tiledTaps] {
 						kernels[first+t*next+j] = v
 					}
 				}

@@ -18,3 +18,4 @@
 #include "steering.cuh"
 #include "texture.cuh"
 #include "tokens.cuh"
+#include "transformer.cuh"
