@@ -106,6 +106,16 @@ type Memory struct {
 	Weights           int64 // parameters in the layout of the device, once
 	ArenaPerStream    int64 // inputs, activations, gradients of activations, scratch
 	GradientPerStream int64 // gradients of parameters
+	// OneStream says that a second stream is not worth its memory: the threads share the ops of the first, see [Splitter].
+	OneStream bool
+}
+
+// Streams is how many to make, of those that [Device.Streams] gives.
+func (m Memory) Streams(ofDevice int) int {
+	if m.OneStream {
+		return 1
+	}
+	return max(1, ofDevice)
 }
 
 // A Stream runs an executable on one group of examples, one per lane. One

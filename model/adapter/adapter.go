@@ -127,7 +127,7 @@ func (a *Adapter) Dense(name string) *tensor.Dense {
 // SetParams sets all parameters of an executable of list: the adapter's where
 // it has them, else the base's.
 func (a *Adapter) SetParams(exe device.Executable, list *device.OpList, base *denoiser.Base) error {
-	return denoiser.SetParams(exe, list, a.Tensor, base.Tensor)
+	return base.SetPrompted(exe, list, a.Spec.Prompts, a.Tensor)
 }
 
 // SetOffParams is SetParams for sampling where the adapter is switched off, on a
@@ -140,5 +140,5 @@ func (a *Adapter) SetOffParams(exe device.Executable, list *device.OpList, base 
 		}
 		return a.Tensor(name)
 	}
-	return denoiser.SetParams(exe, list, classes, base.Tensor)
+	return base.SetPrompted(exe, list, a.Spec.Prompts, classes)
 }

@@ -1,6 +1,7 @@
 package adapter
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -36,6 +37,7 @@ const (
 	keyNonlinearity = "dploda.nonlinearity"
 	keyTargets      = "dploda.targets" // JSON
 	keyClasses      = "dploda.classes"
+	keyPrompts      = "dploda.prompts" // JSON
 	keyBase         = "dploda.base_sha256"
 	keyTestMode     = "dploda.test_mode"
 	keySampling     = "dploda.sampling"
@@ -103,6 +105,10 @@ func (h Header) metadata() (map[string]string, error) {
 	if h.Sampling != "" {
 		m[keySampling] = h.Sampling
 	}
+	if len(h.Spec.Prompts) > 0 {
+		prompts, _ := json.Marshal(h.Spec.Prompts) // strings: never fails
+		m[keyPrompts] = string(prompts)
+	}
 	if h.Device != "" {
 		m[keyDevice] = h.Device
 	}
@@ -126,6 +132,7 @@ func parseHeader(metadata map[string]string) (h Header, err error) {
 		{keyRank, func(v string) (err error) { s.Rank, err = strconv.Atoi(v); return }},
 		{keyAlpha, func(v string) (err error) { s.Alpha, err = strconv.ParseFloat(v, 64); return }},
 		{keyTargets, func(v string) error { return json.Unmarshal([]byte(v), &s.Targets) }},
+		{keyPrompts, func(v string) error { return json.Unmarshal([]byte(cmp.Or(v, "null")), &s.Prompts) }},
 		{keyClasses, func(v string) (err error) { s.Classes, err = strconv.Atoi(v); return }},
 		{keyTestMode, func(v string) (err error) { h.TestMode, err = strconv.ParseBool(v); return }},
 	} {

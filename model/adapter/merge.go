@@ -12,7 +12,8 @@ import (
 // adapters that predicts what base and adapter do together, up to rounding. A
 // linear adapter becomes part of its layer, W + (alpha/rank)·B·A (Hu et al.
 // 2021, section 4.1); the fresh class embedding takes the place of the base's.
-// One with a nonlinearity cannot be merged.
+// One with a nonlinearity cannot be merged. A text-to-image network is too large to be copied: the result
+// shares the weights that stay as they are.
 func (a *Adapter) Merge(base *denoiser.Base) (*denoiser.Base, error) {
 	s := a.Spec
 	adapters := s.Kind == LoDA || s.Kind == LoRA
@@ -33,11 +34,17 @@ func (a *Adapter) Merge(base *denoiser.Base) (*denoiser.Base, error) {
 		if w == nil {
 			w = base.Dense(p.Name)
 		}
-		weights[p.Name] = w.Clone().(*tensor.Dense)
+		if base.Text == nil || a.Tensor(p.Name) != nil || adapters && a.Tensor(p.Module.Name+suffixA) != nil {
+			w = w.Clone().(*tensor.Dense)
+		}
+		weights[p.Name] = w
 	}
 	b, err := denoiser.FromDense(config, weights)
-	if err != nil || !adapters {
-		return b, err
+	if err != nil {
+		return nil, err
+	}
+	if b.Text, b.Prompts = base.Text, s.Prompts; !adapters {
+		return b, nil
 	}
 	modules, err := denoiser.Modules(base.Config)
 	if err != nil {

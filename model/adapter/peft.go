@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/model/denoiser"
 )
@@ -34,7 +36,7 @@ func (a *Adapter) SavePEFT(folder string) error {
 		"target_modules": a.adapted(),
 		"inference_mode": true,
 	}
-	if s.Classes > 0 {
+	if a.Tensor(classWeight) != nil {
 		config["modules_to_save"] = []string{denoiser.ClassEmbedding}
 	}
 	content, err := json.MarshalIndent(config, "", "  ")
@@ -48,6 +50,25 @@ func (a *Adapter) SavePEFT(folder string) error {
 		return err
 	}
 	return disk.Replace(filepath.Join(folder, PEFTConfigFile), append(content, '\n'), 0o644)
+}
+
+// DiffusersFile is a LoRA adapter of Stable Diffusion, as load_lora_weights reads it.
+const DiffusersFile = "pytorch_lora_weights.safetensors"
+
+// SaveDiffusers writes DiffusersFile into a folder. Alpha/Rank is in its B, since that file has no place for alpha.
+func (a *Adapter) SaveDiffusers(folder string) error {
+	if err := a.FitsPEFT(); err != nil {
+		return err
+	}
+	var tensors []safetensors.Tensor
+	for _, p := range a.params {
+		values := slices.Clone(a.values(p))
+		for i := 0; i < len(values) && strings.HasSuffix(p.Name, suffixB); i++ {
+			values[i] *= a.Spec.scale()
+		}
+		tensors = append(tensors, safetensors.Tensor{Name: "unet." + p.Name, Dims: p.Dims, Data: values})
+	}
+	return safetensors.Write(filepath.Join(folder, DiffusersFile), tensors, map[string]string{"format": "pt"})
 }
 
 // FitsPEFT says why PEFT has no place for the adapter; nil if it has one.

@@ -65,6 +65,9 @@ type Spec struct {
 	// Classes > 0 gives the network a fresh trainable class embedding of
 	// Classes+1 rows, the last for "no label". 0 keeps the base's own.
 	Classes int
+	// Prompts has one for each class of a text-to-image base. Their embeddings take the place of the class
+	// embedding, and are not trained.
+	Prompts []string `json:",omitempty"`
 	// ClassGradientScale is denoiser.Options'. It matters only in training, and is not stored.
 	ClassGradientScale float32
 }
@@ -87,6 +90,9 @@ func (s Spec) Validate() error {
 	}
 	if s.Classes < 0 || s.Classes > maxClasses {
 		return fmt.Errorf("%d classes are outside 0 to %d", s.Classes, maxClasses)
+	}
+	if len(s.Prompts) > 0 && len(s.Prompts) != s.Classes {
+		return fmt.Errorf("%d prompts are not one for each of %d classes", len(s.Prompts), s.Classes)
 	}
 	return s.validateTargets()
 }
@@ -152,7 +158,7 @@ func matches(target string, m denoiser.Module) bool {
 	case TargetUp:
 		return m.Role == denoiser.RoleConv && (strings.HasPrefix(m.Place, "up_blocks.") || m.Place == "conv_out")
 	case TargetAttention:
-		return strings.Contains(m.Place, ".attentions.")
+		return strings.Contains(m.Place, ".attentions.") && (m.Role == denoiser.RoleAttention || m.Role == denoiser.RoleNorm)
 	case TargetTime:
 		return m.Role == denoiser.RoleTime
 	case TargetAll:
@@ -165,7 +171,7 @@ func matches(target string, m denoiser.Module) bool {
 
 // adaptable says whether an adapter can be attached to a module.
 func adaptable(m denoiser.Module) bool {
-	return m.Role == denoiser.RoleConv || m.Role == denoiser.RoleAttention || m.Role == denoiser.RoleTime
+	return m.Role != denoiser.RoleNorm && m.Role != denoiser.RoleClass
 }
 
 // checkTargets refuses a target that no module of the base answers to.

@@ -19,10 +19,13 @@ const (
 // Base is a network with its weights, float32 in PyTorch's order.
 type Base struct {
 	Config   Config
-	Notes    []string // what config.json asked for that has no effect here
+	Notes    []string    // what config.json asked for that has no effect here
+	Text     TextEncoder // of a text-to-image network
+	Prompts  []string    // of the classes that were merged into such a network
 	params   []Parameter
 	tensors  map[string][]float32
-	original *Base // of a Resized one
+	hash     func() (string, error) // remembers that of a base whose weights never change
+	original *Base                  // of a Resized one
 }
 
 // Load reads a network's folder, whose config.json is for parse. Tensors that are missing,
@@ -111,7 +114,7 @@ func (b *Base) SetFlat(flat []float32) error {
 
 // SetParams gives an executable of list the base's weights.
 func (b *Base) SetParams(exe device.Executable, list *device.OpList) error {
-	return SetParams(exe, list, b.Tensor)
+	return b.SetPrompted(exe, list, b.Prompts)
 }
 
 // SetParams sets every parameter of an executable of list from the first
@@ -175,6 +178,13 @@ func (b *Base) Hash() (string, error) {
 	if b.original != nil {
 		return b.original.Hash()
 	}
+	if b.hash != nil {
+		return b.hash()
+	}
+	return b.digest()
+}
+
+func (b *Base) digest() (string, error) {
 	config, err := b.configBytes()
 	if err != nil {
 		return "", err

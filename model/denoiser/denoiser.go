@@ -41,6 +41,7 @@ type Layout struct {
 	InChannels     int    // of the sample; conditioning images ride in channels beyond OutChannels
 	OutChannels    int    // of the prediction
 	SideMultiple   int    // divides every height and width that the network can take
+	PromptWidth    int    // features of a prompt's tokens; 0: it takes no prompts
 	ClassRows      int    // of its own class embedding; 0: it has none
 	Levels         []int  // the channels of each resolution, from the finest
 	Variance       bool   // in its own library it also predicts a variance, in as many channels again

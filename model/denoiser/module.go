@@ -11,6 +11,7 @@ const (
 	RoleTime                  // a linear layer of the time embedding, or its projection in a residual block
 	RoleNorm                  // a norm's scale and shift
 	RoleClass                 // the class embedding
+	RoleLinear                // any other linear layer, as of a transformer's feed-forward part
 )
 
 // ClassEmbedding is the module name of the class embedding, in every family.

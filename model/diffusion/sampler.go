@@ -111,7 +111,7 @@ func (s *Sampler) Sample(ctx context.Context, d *Denoiser, requests []Request, o
 		}
 		return nil
 	})
-	streams := min(max(s.Threads, 1), (len(requests)+d.Lanes-1)/d.Lanes)
+	streams := min(d.Adapted.Memory().Streams(s.Threads), (len(requests)+d.Lanes-1)/d.Lanes)
 	threads := device.NewThreads(s.Threads, streams)
 	for range streams {
 		g.Go(func() error {

@@ -24,6 +24,8 @@ type fakeExecutable struct {
 	fail  error
 }
 
+func (*fakeExecutable) Memory() device.Memory { return device.Memory{} }
+
 func (f *fakeExecutable) NewStream() (device.Stream, error) {
 	return &fakeStream{f: f, sample: make([][]float32, f.lanes), time: make([]float32, f.lanes), class: make([]int, f.lanes), out: make([][]float32, f.lanes)}, nil
 }

@@ -60,6 +60,8 @@ type Traits struct {
 	StartHash  string `json:"start_hash,omitempty"` // of the base that the pre-training began from
 	// Autoencoder is the hash of the one on whose latents the network works; "": on pixels.
 	Autoencoder string `json:"autoencoder_sha256,omitempty"`
+	// TextEncoder is the hash of the one that embeds the network's prompts; "": it takes none.
+	TextEncoder string `json:"text_encoder_sha256,omitempty"`
 }
 
 // What PublicData says of a base that runs on private images are in.
@@ -107,14 +109,22 @@ type Base struct {
 	Knowledge string
 
 	thumbnails *Base // see ForThumbnails
+	shared     *Base // see loadShared
 }
 
-// Load reads a base by name ("builtin:demo") or folder.
+// Load reads a base by name ("builtin:demo") or folder. The weights of a text-to-image base must not be changed.
 func Load(source string) (*Base, error) {
 	files, place, err := baseFiles(source)
 	if err != nil {
 		return nil, err
 	}
+	if place.textFolder() != "" {
+		return loadShared(source, func() (*Base, error) { return load(source, files, place) })
+	}
+	return load(source, files, place)
+}
+
+func load(source string, files fs.FS, place location) (*Base, error) {
 	network, err := loadNetwork(source, files, place.network)
 	if err != nil {
 		return nil, err
@@ -123,12 +133,14 @@ func Load(source string) (*Base, error) {
 	if err != nil {
 		return nil, err
 	}
-	hash, err := network.Hash()
-	if err != nil {
+	b := &Base{Base: network, Traits: traits, Source: source, Assumed: !place.traits && !place.stated}
+	if err := b.loadAutoencoder(place); err != nil {
 		return nil, err
 	}
-	b := &Base{Base: network, Traits: traits, Hash: hash, Source: source, Assumed: !place.traits && !place.stated}
-	if err := b.loadAutoencoder(place); err != nil {
+	if err := b.loadTextEncoder(place); err != nil {
+		return nil, err
+	}
+	if b.Hash, err = network.Hash(); err != nil {
 		return nil, err
 	}
 	if err := b.check(source); err != nil || IsBuiltin(source) {
@@ -360,6 +372,11 @@ func (b *Base) Save(folder string) error {
 	}
 	if b.Autoencoder != nil {
 		if err := b.Autoencoder.Save(filepath.Join(folder, AutoencoderFolder)); err != nil {
+			return err
+		}
+	}
+	if e := b.TextEncoder(); e != nil {
+		if err := e.Save(folder); err != nil {
 			return err
 		}
 	}

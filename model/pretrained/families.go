@@ -13,13 +13,15 @@ import (
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/internal/monai"
+	"github.com/dploda/dploda/model/internal/stablediffusion"
 	"github.com/dploda/dploda/model/unet"
 )
 
 // families are the networks that a base may have, by the _class_name of their config.json.
 var families = map[string]denoiser.Parser{
-	unet.Class:  unet.Parse,
-	monai.Class: monai.Parse,
+	unet.Class:            unet.Parse,
+	monai.Class:           monai.Parse,
+	stablediffusion.Class: stablediffusion.Parse,
 }
 
 // ParseConfig reads the config.json of a network of any family. One that names no class is a UNet2DModel.

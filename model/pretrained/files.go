@@ -1,11 +1,13 @@
 package pretrained
 
 import (
+	"maps"
 	"path/filepath"
 	"strings"
 
 	"github.com/dploda/dploda/internal/format/bases"
 	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/nn/cliptext"
 	"github.com/dploda/dploda/internal/nn/diffusers"
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/model/denoiser"
@@ -36,6 +38,7 @@ func filesOf(source string) (map[string]string, error) {
 		files[AutoencoderFolder+"/"+denoiser.ConfigFile] = filepath.Join(place.coder, denoiser.ConfigFile)
 		files[AutoencoderFolder+"/"+denoiser.WeightsFile] = diffusers.WeightsPath(place.coder)
 	}
+	maps.Copy(files, textFiles(place))
 	for _, name := range []string{EncoderFile, ImagesFile} {
 		if disk.Exists(place.network, name) {
 			files[name] = filepath.Join(place.network, name)
@@ -58,7 +61,7 @@ func Open(source, config string) (*bases.Source, error) {
 	}
 	merged := map[string][]byte{}
 	for name, path := range files {
-		if filepath.Base(name) == denoiser.WeightsFile {
+		if filepath.Base(name) == denoiser.WeightsFile || name == cliptext.WeightsPath {
 			path = safetensors.Locate(path)
 		}
 		if safetensors.IsIndex(path) {

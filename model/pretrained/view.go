@@ -14,14 +14,14 @@ func (b *Base) For(image []int) (*Base, error) {
 	switch {
 	case len(image) == 0 || slices.Equal(image, own[:]):
 		return b, nil
-	case !b.Resizable():
+	case !b.Resizable() && b.Text == nil:
 		return nil, fmt.Errorf("base %s has an autoencoder, a prototype channel, an encoder or public images, and so takes images of %dx%dx%d only", b.Source, own[0], own[1], own[2])
-	case len(image) != 3 || image[0] != 1 && image[0] != b.Codec().Source().C:
+	case len(image) != 3 || !b.takesChannels(image[0]):
 		return nil, fmt.Errorf("base %s is for images of %dx%dx%d, and cannot take the channels of %v", b.Source, own[0], own[1], own[2], image)
 	case min(image[1], image[2]) < 1 || image[1]%multiple != 0 || image[2]%multiple != 0:
 		return nil, fmt.Errorf("base %s takes sides that are multiples of %d, not %dx%d", b.Source, multiple, image[1], image[2])
 	}
-	network, err := b.Resized(image[1]/b.Traits.Unshuffle, image[2]/b.Traits.Unshuffle)
+	network, err := b.Resized(image[1]/b.pixelsPerCell(), image[2]/b.pixelsPerCell())
 	view := *b
 	view.Base, view.Traits.Image = network, [3]int(image)
 	return &view, err
@@ -54,4 +54,19 @@ func (b *Base) Resizable() bool {
 }
 
 // SideMultiple divides every height and width that the network can take.
-func (b *Base) SideMultiple() int { return b.Traits.Unshuffle * b.Layout().SideMultiple }
+func (b *Base) SideMultiple() int { return b.pixelsPerCell() * b.Layout().SideMultiple }
+
+// pixelsPerCell is the side of what one position of the network's grid covers, where For can change the size.
+func (b *Base) pixelsPerCell() int {
+	if b.Text != nil {
+		return b.Traits.Unshuffle * b.Autoencoder.Config.Factor()
+	}
+	return b.Traits.Unshuffle
+}
+
+func (b *Base) takesChannels(n int) bool {
+	if b.Autoencoder != nil {
+		return n == b.Traits.Image[0]
+	}
+	return n == 1 || n == b.Codec().Source().C
+}

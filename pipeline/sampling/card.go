@@ -78,7 +78,13 @@ tags:
 LoRA for a {{.Network.Class}} that then draws {{template "images" .}}. Its base is the one of
 sha256 {{.BaseHash}}, which ` + "`dploda inspect`" + ` prints.{{with .Traits.Autoencoder}} It works on the latents of that
 base's autoencoder, sha256 {{.}}.{{end}}
-{{if eq .Network.Library "monai"}}
+{{if .Run.Prompts}}
+    from diffusers import StableDiffusionPipeline
+
+    pipe = StableDiffusionPipeline.from_pretrained("BASE")
+    pipe.load_lora_weights("FOLDER")
+    images = pipe({{printf "%q" (index .Run.Prompts 0)}}, height={{index .Traits.Image 1}}, width={{index .Traits.Image 2}}, guidance_scale={{.Run.GuidanceScale}}).images
+{{else if eq .Network.Library "monai"}}
     import torch
     from peft import PeftModel
 
@@ -104,7 +110,7 @@ given as many, and diffusers can only make new ones with low_cpu_mem_usage=False
 {{define "classes"}}{{with .Run}}
 ## Classes
 
-{{range $i, $name := .Classes}}    {{$i}}  {{printf "%q" $name}}
+{{range $i, $name := .Classes}}    {{$i}}  {{printf "%q" $name}}{{with $.Run.Prompts}}, by the prompt {{printf "%q" (index . $i)}}{{end}}
 {{end}}{{range .Exports}}{{with .Card}}
 {{.}}
 {{end}}{{end}}{{with .WithoutRegions}}

@@ -91,6 +91,9 @@ func savePipeline(folder string, b *pretrained.Base, run *sharedModel) error {
 	if err := b.Save(folder); err != nil {
 		return err
 	}
+	if err := savePrompts(folder, b, run); err != nil {
+		return err
+	}
 	scheduler, err := b.Traits.SchedulerConfig()
 	if err != nil {
 		return err
@@ -147,6 +150,9 @@ func (m *sharedModel) addModules(files map[string][]byte) {
 	}
 }
 
+// GuidanceScale is the run's guidance as diffusers counts it, where 1 is none.
+func (m *sharedModel) GuidanceScale() float64 { return 1 + m.Sample.Guidance }
+
 // nonlinear adapters cannot be merged into the base's weights.
 func nonlinear(s adapter.Spec) bool {
 	return s.Kind == adapter.LoDA && cmp.Or(s.Nonlinearity, adapter.Identity) != adapter.Identity
@@ -164,7 +170,7 @@ func pipelineIndex(b *pretrained.Base, run *sharedModel) map[string]any {
 	index := map[string]any{
 		"_class_name": "DDIMPipeline",
 		"scheduler":   []string{"diffusers", "DDIMScheduler"},
-		"unet":        []string{"diffusers", "UNet2DModel"},
+		"unet":        []string{"diffusers", b.Layout().Class},
 	}
 	if ownPipeline(b) {
 		return index
@@ -206,7 +212,7 @@ func pipelineIndex(b *pretrained.Base, run *sharedModel) map[string]any {
 		if s := run.adapter.Spec; nonlinear(s) {
 			index["adapter"] = map[string]any{"scale": s.Alpha / float64(s.Rank), "nonlinearity": s.Nonlinearity, "time_range": run.TimeRange}
 		}
-		index["guidance_scale"] = 1 + run.Sample.Guidance // diffusers counts from no guidance
+		index["guidance_scale"] = run.GuidanceScale()
 		if run.Sample.Autoguidance {
 			index["autoguidance"] = true
 		}

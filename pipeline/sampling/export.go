@@ -97,6 +97,10 @@ func exporter(opts ExportOptions, report *ExportReport) (func(folder string) err
 		if err := m.adapter.FitsPEFT(); err != nil {
 			return nil, fmt.Errorf("%w: give --format %s", err, ExportDiffusers)
 		}
+		if m.base.Text != nil {
+			report.Notes = append(report.Notes, fmt.Sprintf("the base's own pipeline loads it by load_lora_weights; %s has each class's prompt", cardFile))
+			return m.savePEFT, nil
+		}
 		how := fmt.Sprintf("load the base with num_class_embeds=%d, ignore_mismatched_sizes=True and low_cpu_mem_usage=False", m.rows())
 		if m.base.Layout().Library == denoiser.MONAI {
 			how = fmt.Sprintf("give the base one of %d rows", m.rows())
@@ -130,6 +134,11 @@ func diffusersWriter(b *pretrained.Base, run *sharedModel, report *ExportReport)
 func (m *sharedModel) savePEFT(folder string) error {
 	if err := m.adapter.SavePEFT(folder); err != nil {
 		return err
+	}
+	if m.base.Text != nil {
+		if err := m.adapter.SaveDiffusers(folder); err != nil {
+			return err
+		}
 	}
 	return writeCard(folder, adapterCard, &card{Traits: m.base.Thumbnails().Traits, Network: m.base.Layout(), Labels: m.rows(), Run: m, BaseHash: m.base.Hash})
 }

@@ -20,7 +20,7 @@ from types import SimpleNamespace
 from typing import Any, Optional, Union
 
 import torch
-from diffusers import AutoencoderKL, AutoencoderTiny, DDIMScheduler, DiffusionPipeline, ImagePipelineOutput, UNet2DModel, VQModel
+from diffusers import AutoencoderKL, AutoencoderTiny, DDIMScheduler, DiffusionPipeline, ImagePipelineOutput, UNet2DConditionModel, UNet2DModel, VQModel
 from diffusers.utils.torch_utils import randn_tensor
 from huggingface_hub import hf_hub_download
 from huggingface_hub.utils import EntryNotFoundError
@@ -29,6 +29,7 @@ from torch.nn import functional as F
 
 ADAPTER, PREFIX = "adapter.safetensors", "base_model.model."
 LABELS = "labels.safetensors"  # its link comes before the cohorts are filled, since it draws the classes
+PROMPTS = "prompts.safetensors"  # a text-to-image network has the embedded prompt of each class for its class embedding
 MONAI = "monai_networks.py"
 NETWORK = "config.json", "diffusion_pytorch_model.safetensors"
 DOCUMENTS = "README.md", "privacy.json", "PRIVACY.md"
@@ -105,7 +106,7 @@ class DplodaPipeline(DiffusionPipeline):
     def __init__(
         self,
         scheduler: DDIMScheduler,
-        unet: Optional[UNet2DModel] = None,
+        unet: Optional[Union[UNet2DModel, UNet2DConditionModel]] = None,
         vae: Optional[Union[AutoencoderKL, AutoencoderTiny, VQModel]] = None,  # on whose latents the network works
         unshuffle: int = 1,  # images come out of the network as pixel_unshuffle(unshuffle) makes them
         no_label_row: bool = False,  # the class embedding's last row stands for "no label"
@@ -124,7 +125,9 @@ class DplodaPipeline(DiffusionPipeline):
         # All is read now, so that the pipeline needs neither its folder nor the hub again.
         modules = [pathlib.Path(name).with_suffix(".py").name for name in chain.split()]
         networks = {name: [f"{name}/{file}".removeprefix("unet/") for file in NETWORK] for name in monai.split()}
-        self.files = read_files(unet, [*chain.split(), *modules, *([ADAPTER] if adapter else []), *([MONAI] if monai else []), *sum(networks.values(), [])])
+        prompts = [PROMPTS] if isinstance(unet, UNet2DConditionModel) else []
+        self.files = read_files(unet, [*chain.split(), *modules, *prompts, *([ADAPTER] if adapter else []), *([MONAI] if monai else []), *sum(networks.values(), [])])
+        self.prompts = load(self.files[PROMPTS])["prompt_embeds"] if prompts else None
         built = {name: self.run_code(MONAI)["COMPONENTS"][name](*map(self.files.get, files)) for name, files in networks.items()}
         self.register_modules(**{"unet": unet, "scheduler": scheduler, "vae": vae} | built)
         self.register_to_config(
@@ -133,10 +136,12 @@ class DplodaPipeline(DiffusionPipeline):
             num_inference_steps=num_inference_steps, autoguidance=autoguidance, monai=monai,
         )
 
+    def row_count(self) -> int | None:
+        return self.unet.config.num_class_embeds if self.prompts is None else len(self.prompts)
+
     def rows(self, batch_size: int, class_labels: Any) -> torch.Tensor | None:
         """The class embedding's row of each image; without labels the classes take turns."""
-        count = self.unet.config.num_class_embeds
-        if not count:
+        if not (count := self.row_count()):
             return None
         if class_labels is None:
             return torch.arange(batch_size) % max(count - self.config.no_label_row, 1)
@@ -255,13 +260,15 @@ class DplodaPipeline(DiffusionPipeline):
                 if adapted and hooks and (job.denoise or int(t) in range(*self.config.adapter["time_range"])):
                     for layer, hook in hooks:
                         attached.enter_context(layer.register_forward_hook(hook))
+                if self.prompts is not None:
+                    return self.unet(x, t, self.prompts.to(x)[labels]).sample
                 return self.unet(x, t, class_labels=labels).sample[:, :channels]
 
         def predict(x: torch.Tensor, t: torch.Tensor) -> torch.Tensor:
             y = network(torch.cat([x, condition], 1), t, rows)
             if not guided:
                 return y
-            plain = network(torch.cat([x, no_condition], 1), t, torch.full_like(rows, config.num_class_embeds - 1), not self.config.autoguidance)
+            plain = network(torch.cat([x, no_condition], 1), t, torch.full_like(rows, self.row_count() - 1), not self.config.autoguidance)
             return plain + scale * (y - plain)
 
         x = latents.to(device, dtype)

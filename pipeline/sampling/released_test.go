@@ -81,7 +81,7 @@ func shareOn(t testing.TB, base string, spec adapter.Spec, withMixture bool) *re
 	how := results.Recipe{
 		Format: results.RecipeFormat, Name: "tiny", RunID: "01020300000000000000000000000000", Classes: []string{"a", "b", "c"},
 		TimeRange: [2]int{r.times.From, r.times.To}, Sample: config.Sample{Images: 9, Sampler: "dpm++", Steps: 2, Guidance: 1},
-		Autoencoder: r.base.Traits.Autoencoder,
+		Autoencoder: r.base.Traits.Autoencoder, TextEncoder: r.base.Traits.TextEncoder,
 	}
 	if withMixture {
 		content, err := latent.New(latent.Choose(r.base.Codec().Image, 3, 1, 60, 1), 1).Encode()

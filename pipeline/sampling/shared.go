@@ -153,6 +153,8 @@ func (m *sharedModel) fits() error {
 		return fmt.Errorf("names %d classes, but has %d", len(m.Classes), m.adapter.Spec.Classes)
 	case m.Recipe.Autoencoder != m.base.Traits.Autoencoder:
 		return fmt.Errorf("was trained with another autoencoder than base %s has (sha256 %.12q, not %.12q): give its run's base with --base", m.base.Source, m.Recipe.Autoencoder, m.base.Traits.Autoencoder)
+	case m.Recipe.TextEncoder != m.base.Traits.TextEncoder:
+		return fmt.Errorf("was trained with another text encoder or tokenizer than base %s has (sha256 %.12q, not %.12q): give its run's base with --base", m.base.Source, m.Recipe.TextEncoder, m.base.Traits.TextEncoder)
 	case m.TimeRange[1] > m.base.Traits.Timesteps:
 		return fmt.Errorf("has a time range up to %d, but its base has %d timesteps", m.TimeRange[1], m.base.Traits.Timesteps)
 	}

@@ -66,6 +66,9 @@ func traitsRows(t *terminal.Table, b *pretrained.Traits) {
 	if b.Autoencoder != "" {
 		t.Row("autoencoder", "sha256 %s", b.Autoencoder)
 	}
+	if b.TextEncoder != "" {
+		t.Row("text encoder", "sha256 %s", b.TextEncoder)
+	}
 	if b.Autoencoder == "" || b.Unshuffle > 1 {
 		t.Row("codec", "%s", codecName(b.Unshuffle))
 	}

@@ -195,7 +195,7 @@ func (r *recorder) memory(threads int) int64 {
 	var n int64
 	for _, e := range r.executables {
 		m := e.Memory()
-		n += m.Weights + int64(threads)*(m.ArenaPerStream+m.GradientPerStream)
+		n += m.Weights + int64(m.Streams(threads))*(m.ArenaPerStream+m.GradientPerStream)
 	}
 	return n
 }

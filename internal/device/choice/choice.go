@@ -26,7 +26,7 @@ type Choice struct {
 
 // The values of a GPU that a choice does not name.
 const (
-	defaultBatch     = 256
+	DefaultBatch     = 256
 	defaultPrecision = "bf16"
 	// fallbackPrecision needs no matrix units.
 	fallbackPrecision = "f32-simt"
@@ -51,7 +51,7 @@ func Parse(text string) (Choice, error) {
 	case name != "cuda":
 		return Choice{}, fmt.Errorf("choose auto, cpu, cpu-bf16, cpu-i16, a device type such as cpu-f32-4, cuda for all GPUs, or some of them as in cuda:0,1")
 	}
-	c := Choice{name: "cuda", batch: defaultBatch}
+	c := Choice{name: "cuda", batch: DefaultBatch}
 	var words, numbers []string
 	if options {
 		words = strings.Split(rest, ",")
@@ -150,7 +150,7 @@ func (c Choice) open(machine gpus) (*Device, error) {
 	}
 	chosen := c
 	if c.name == "" {
-		chosen.name, chosen.batch = "cuda", defaultBatch
+		chosen.name, chosen.batch = "cuda", DefaultBatch
 	}
 	d, err := chosen.openCards(machine)
 	if err == nil {

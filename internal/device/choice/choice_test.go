@@ -198,13 +198,13 @@ func TestFallback(t *testing.T) {
 			}
 		}), nil
 	})
-	for _, c := range []Choice{{}, {name: "cuda", batch: defaultBatch}} {
+	for _, c := range []Choice{{}, {name: "cuda", batch: DefaultBatch}} {
 		d, err := c.open(gpu)
 		if err != nil || d.Choice.String() != "cuda:0,batch=256,precision=f32-simt" || !strings.Contains(d.String(), "fails its self-check") {
 			t.Errorf("%s opens %v: %v", c, d, err)
 		}
 	}
-	if d, err := (Choice{name: "cuda", batch: defaultBatch, precision: "bf16"}).open(gpu); err == nil {
+	if d, err := (Choice{name: "cuda", batch: DefaultBatch, precision: "bf16"}).open(gpu); err == nil {
 		t.Errorf("bf16 opens %v", d)
 	}
 }

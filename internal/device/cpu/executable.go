@@ -149,11 +149,15 @@ func (e *executable) NewStream() (device.Stream, error) {
 	}, nil
 }
 
+// largeArena, in bytes, goes with ops that are large enough for all threads. Stable Diffusion's has 6 GB at 256 pixels.
+const largeArena = 256 << 20
+
 func (e *executable) Memory() device.Memory {
 	const float = 4
 	return device.Memory{
 		Weights:           float * int64(len(e.store.data)),
 		ArenaPerStream:    float * int64(e.arena+e.scratch),
 		GradientPerStream: float * int64(e.gradient),
+		OneStream:         e.list.Borrows && float*int64(e.arena) > largeArena,
 	}
 }

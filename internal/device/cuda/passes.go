@@ -2,6 +2,7 @@ package cuda
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/dploda/dploda/internal/device"
 )
@@ -47,6 +48,21 @@ func (d *gpu) plans(l *device.OpList, batch int) ([]*compiler, error) {
 
 // bytes is what a plan needs beside a stream's inputs, outputs and gradients.
 func (c *compiler) bytes() int64 { return c.arena + c.scratch }
+
+// LeastMemory is what a worker needs of a GPU for a list with per-example gradients, in bytes: the weights, and both streams
+// in the most passes. It needs no GPU.
+func LeastMemory(l *device.OpList, o Options) (int64, error) {
+	plans, err := (&gpu{Options: o, batch: o.Lanes}).plans(l, o.Lanes)
+	if err != nil {
+		return 0, err
+	}
+	numbers := l.Trainable() // of a lane
+	for _, v := range slices.Concat(l.Inputs, l.Outputs) {
+		numbers += l.Shapes[v.Value].Len()
+	}
+	c := smallest(plans)
+	return c.store.size + mostStreams*(c.bytes()+4*int64(numbers)*int64(o.Lanes)), nil
+}
 
 // resident is the bytes of a stream's inputs, outputs and gradients.
 func (e *executable) resident() int64 { return int64(e.incoming+e.outgoing) + 4*e.gradientSize() }

@@ -19,9 +19,10 @@ const Prefix = "sha256:"
 
 // Limits of a base.
 const (
-	PieceSize = 1 << 20 // bytes of every piece of a file but its last
-	MaxSize   = 4 << 30 // bytes of the weights
-	maxSmall  = 1 << 20 // bytes of every other file
+	PieceSize     = 1 << 20 // bytes of every piece of a file but its last
+	MaxSize       = 4 << 30 // bytes of the weights
+	maxSmall      = 1 << 20 // bytes of every other file
+	maxVocabulary = 8 << 20 // bytes of a tokenizer's large files
 	// MaxManifest is more than the manifest of the largest base has.
 	MaxManifest = 512 << 10
 )
@@ -50,6 +51,14 @@ var files = []struct {
 	{"public.safetensors", 512 << 20, false},
 	{"scheduler_config.json", maxSmall, false},
 	{ShareFile, MaxSize, false},
+	{"text_encoder/config.json", maxSmall, false},
+	{"text_encoder/model.safetensors", 3 << 29, false},
+	{"tokenizer/added_tokens.json", maxSmall, false},
+	{"tokenizer/merges.txt", maxVocabulary, false},
+	{"tokenizer/special_tokens_map.json", maxSmall, false},
+	{"tokenizer/tokenizer.json", maxVocabulary, false},
+	{"tokenizer/tokenizer_config.json", maxSmall, false},
+	{"tokenizer/vocab.json", maxVocabulary, false},
 	{"vae/config.json", maxSmall, false},
 	{"vae/diffusion_pytorch_model.safetensors", 1 << 30, false},
 }

@@ -87,6 +87,9 @@ type Adapter struct {
 	// BaseClasses says that the base's classes are the run's, in their order: each embedding then
 	// starts from the base's, not from its row for "no label".
 	BaseClasses bool `yaml:"base_classes"`
+	// Prompts gives classes of a text-to-image base their prompts, by the class's name. A class without one has its name
+	// for its prompt. They are public: the share has them.
+	Prompts map[string]string `yaml:"prompts"`
 	// ClassMultiplier multiplies the class embedding's learning rate, and by its square root the
 	// gradient before clipping. At 1 the embedding hardly learns.
 	ClassMultiplier float64 `yaml:"class_multiplier"`

@@ -690,6 +690,7 @@ var fields = map[string]map[string]string{
 		"Thumbnail []int":         setting,
 		"Files map[string]string": "the hashes of what was released",
 		"Autoencoder string":      "the hash of a public network",
+		"TextEncoder string":      "the hash of a public network",
 		"EncoderSettings string":  "of a public network",
 		"Encoder string":          "the hash of a public network",
 		"Mixture *Starts":         "a results.Starts",

@@ -44,6 +44,9 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 		return nil, err
 	}
 	s := adapter.Spec{Kind: adapter.Kind(c.Kind), Rank: c.Rank, Alpha: c.Alpha, Nonlinearity: c.Nonlinearity, Targets: c.Targets, Classes: classes}
+	if s.Prompts, err = prompts(r); err != nil {
+		return nil, err
+	}
 	dim, err := s.Dim(r.Base.Config)
 	return &finetune{run: r, adapter: s, startRows: rows, Info: phase.Info{Name: name, Mechanisms: []plan.Mechanism{{Phase: name, Dim: dim}}}}, err
 }

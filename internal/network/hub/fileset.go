@@ -15,17 +15,23 @@ type FileSet struct {
 	optional []string
 	// parts are folders that may hold a further network.
 	parts []string
+	// text says that the model may have a text encoder and a tokenizer.
+	text bool
 }
 
 const (
 	configFile    = "config.json"
 	weightsFile   = "diffusion_pytorch_model.safetensors"
 	schedulerFile = "scheduler_config.json"
+
+	textConfigFile = "text_encoder/" + configFile
 )
+
+var tokenizerFiles = []string{"added_tokens.json", "merges.txt", "special_tokens_map.json", "tokenizer.json", "tokenizer_config.json", "vocab.json"}
 
 // The kinds of model that a config may name.
 var (
-	// Base is a UNet2DModel, alone or in a diffusers pipeline.
+	// Base is a denoising network, alone or in a diffusers pipeline.
 	Base = FileSet{
 		required: [][]string{variants(weightsFile, "unet/"+weightsFile), {configFile, "unet/" + configFile}},
 		decisive: []string{schedulerFile, "scheduler/" + schedulerFile, "unet/" + schedulerFile, "dploda.json", "unet/dploda.json"},
@@ -33,6 +39,7 @@ var (
 			"model_index.json", "encoder.safetensors", "public.safetensors", "unet/encoder.safetensors", "unet/public.safetensors",
 		},
 		parts: []string{"vae/", "vqvae/"},
+		text:  true,
 	}
 	// Autoencoder is one of diffusers, in a repository of its own.
 	Autoencoder = FileSet{required: [][]string{variants(weightsFile), {configFile}}, optional: []string{"README.md"}}
@@ -57,6 +64,12 @@ func (set FileSet) wanted(exists func(string) bool) (files []string) {
 	for _, part := range set.parts {
 		if groups = append(groups, []string{part + configFile}); exists(part + configFile) {
 			groups = append(groups, variants(part+weightsFile))
+		}
+	}
+	if set.text && exists(textConfigFile) {
+		groups = append(groups, []string{textConfigFile}, variants("text_encoder/model.safetensors"))
+		for _, name := range tokenizerFiles {
+			files = append(files, "tokenizer/"+name)
 		}
 	}
 	for _, group := range groups {

@@ -34,6 +34,7 @@ type Read func(s device.Stream, lane, i int) error
 type Runner struct {
 	lanes   int
 	loaders int // goroutines that fill the lanes of one stream
+	threads int // that the streams share
 	streams []device.Stream
 	partial [maxShards][]float32
 	sums    map[device.Stream]*integers // of AccumulateIntegers, kept between calls
@@ -44,8 +45,8 @@ func New(exe device.Executable, dev device.Device, threads int) (*Runner, error)
 	if threads < 1 {
 		return nil, fmt.Errorf("a batch needs at least one thread, not %d", threads)
 	}
-	r := &Runner{lanes: dev.Lanes(), loaders: device.Loaders(dev, threads)}
-	for range dev.Streams(threads) {
+	r := &Runner{lanes: dev.Lanes(), loaders: device.Loaders(dev, threads), threads: dev.Streams(threads)}
+	for range exe.Memory().Streams(r.threads) {
 		s, err := exe.NewStream()
 		if err != nil {
 			return nil, err
@@ -183,7 +184,7 @@ func (r *Runner) each(ctx context.Context, n int, work func(s device.Stream, ite
 	var next atomic.Int64
 	g, ctx := errgroup.WithContext(ctx)
 	busy := r.streams[:min(len(r.streams), n)]
-	threads := device.NewThreads(len(r.streams), len(busy))
+	threads := device.NewThreads(r.threads, len(busy))
 	for _, s := range busy {
 		threads.Lend(s)
 		g.Go(func() error {

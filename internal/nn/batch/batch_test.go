@@ -37,6 +37,8 @@ type toyStream struct {
 	gradient [toyDim]float32
 }
 
+func (*toy) Memory() device.Memory { return device.Memory{} }
+
 func (t *toy) NewStream() (device.Stream, error) {
 	s := &toyStream{fail: t.fail}
 	s.gradient[0] = 1e9 // what a run before left behind

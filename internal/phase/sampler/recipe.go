@@ -22,8 +22,9 @@ type Recipe struct {
 	Classes []string `json:"classes"`
 	// TimeRange are the timesteps [from, to) at which the adapters are on.
 	TimeRange   [2]int        `json:"time_range"`
-	Autoencoder string        `json:"autoencoder_sha256,omitempty"` // of the base; the adapter itself names its network
-	Encoder     string        `json:"encoder_sha256,omitempty"`     // of the guide's
+	Autoencoder string        `json:"autoencoder_sha256,omitempty"`  // of the base; the adapter itself names its network
+	TextEncoder string        `json:"text_encoder_sha256,omitempty"` // likewise
+	Encoder     string        `json:"encoder_sha256,omitempty"`      // of the guide's
 	Mixture     *Starts       `json:"mixture,omitempty"`
 	Image       []int         `json:"image,omitempty"`     // the config's key
 	Thumbnail   []int         `json:"thumbnail,omitempty"` // likewise

@@ -40,7 +40,7 @@ type Gradient struct {
 	Units       *dataset.Units       // the units of Data; an example's id is an index into them
 	Absent      float64              // for clip.Indicator; 0 without adaptive clipping
 	Copies      int                  // K: noise draws of an example, averaged before clipping
-	Threads     int                  // each has a stream of its own
+	Threads     int                  // each has a stream of its own, unless streams are too large
 	Loaders     int                  // goroutines that fill the lanes of one stream; 0 means 1
 	MicroBatch  int                  // examples computed together, at most Lanes; 0 means Lanes; changes no bit
 	// Feed, unless nil, fills a lane instead of Preparation and Time. It is for an op list with another loss than the
@@ -72,7 +72,7 @@ func (g *Gradient) Prepare() error {
 	}
 	g.MicroBatch = cmp.Or(g.MicroBatch, g.Lanes)
 	g.weights = make([]float32, g.Mechanism.GradientDim())
-	for range max(1, g.Threads) {
+	for range g.Executable.Memory().Streams(g.Threads) {
 		stream, err := g.Executable.NewStream()
 		if err != nil {
 			return err
@@ -142,9 +142,8 @@ func (g *Gradient) Accumulate(ctx context.Context, _ uint64, key [32]byte, ids [
 		}
 		return nil
 	})
-	threads := device.NewThreads(len(g.threads), len(g.threads))
+	threads := g.lendThreads()
 	for _, t := range g.threads {
-		threads.Lend(t.stream)
 		eg.Go(func() error {
 			defer threads.Done()
 			err := safeguard.Contain(func() error { return g.consume(ctx, t, d, groups) })
@@ -171,6 +170,15 @@ func (g *Gradient) Accumulate(ctx context.Context, _ uint64, key [32]byte, ids [
 		t.stream.ZeroGradient()
 	}
 	return err
+}
+
+// lendThreads divides the threads among the streams.
+func (g *Gradient) lendThreads() *device.Threads {
+	threads := device.NewThreads(max(1, g.Threads), len(g.threads))
+	for _, t := range g.threads {
+		threads.Lend(t.stream)
+	}
+	return threads
 }
 
 // consume is one thread's part of a share.

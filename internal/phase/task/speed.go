@@ -25,6 +25,7 @@ func (p *pace) add(d time.Duration) {
 // clock. It must be called after Prepare and before the first step, if at all.
 func (g *Gradient) Measure() error {
 	var eg errgroup.Group
+	g.lendThreads()
 	for _, t := range g.threads {
 		eg.Go(func() error {
 			for range 2 {

@@ -34,11 +34,17 @@ workers: {count: 1, threads: 1}
 	return spec
 }
 
-func TestRunsOnTheFamilies(t *testing.T) {
-	t.Parallel()
+// familyData is a folder with the images of such a run.
+func familyData(t *testing.T) string {
 	data := t.TempDir()
 	must(t, dataset.WriteIdx(data, dataset.Train, tinyImages(t, 60, 1)))
 	must(t, dataset.WriteIdx(data, dataset.Test, tinyImages(t, 6, 2)))
+	return data
+}
+
+func TestRunsOnTheFamilies(t *testing.T) {
+	t.Parallel()
+	data := familyData(t)
 	for family := range familytest.Configs {
 		spec, out := familySpec(t, family, "", `targets: ["*.conv_shortcut", conv_out, attention], start_classes: {c: 4}`), filepath.Join(t.TempDir(), "run")
 		if _, err := Run(t.Context(), spec, RunOptions{Out: out, Data: data, TestSeed: new(uint64(1))}, nil); err != nil {

@@ -113,6 +113,7 @@ func (s modelSource) newRecipe() *results.Recipe {
 		TimeRange:       [2]int{times.From, times.To},
 		Sample:          s.Spec.Sample,
 		Autoencoder:     s.Base.Traits.Autoencoder,
+		TextEncoder:     s.Base.Traits.TextEncoder,
 		Image:           s.Spec.Image,
 		Thumbnail:       s.Spec.Thumbnail,
 		Encoder:         s.EncoderHash(),

@@ -50,6 +50,9 @@ func (r *Plan) HostBytes(threads int) int64 {
 	for _, p := range r.Base.Parameters() {
 		base += p.Len()
 	}
+	if e := r.Base.TextEncoder(); e != nil {
+		base += e.Parameters()
+	}
 	const value = 4 // bytes
 	return value * (int64(base) + int64(3+threads)*int64(r.Training().Dim))
 }

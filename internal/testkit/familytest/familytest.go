@@ -2,9 +2,12 @@
 package familytest
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/pretrained"
 )
@@ -17,6 +20,20 @@ var Configs = map[string]string{
 	"MONAI": `{"_class_name": "DiffusionModelUNet", "sample_size": 8, "unit_range": true, "in_channels": 1, "out_channels": 1, "channels": [8, 16],
 		"num_res_blocks": [1, 1], "attention_levels": [false, false], "num_head_channels": [0, 8], "norm_num_groups": 4, "use_combined_linear": true,
 		"num_class_embeds": 5}`,
+}
+
+// StableDiffusion is the folder of a pipeline with random weights, for colour images of 8x8 pixels.
+// pipeline/sampling/testdata/stable_diffusion.py wrote it.
+func StableDiffusion(t testing.TB) string {
+	t.Helper()
+	folder, err := os.Getwd()
+	for err == nil && !disk.Exists(folder, "go.mod") && folder != filepath.Dir(folder) {
+		folder = filepath.Dir(folder)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(folder, "model", "pretrained", "testdata", "prompted", "base")
 }
 
 // Untrained returns the network of one of Configs, with random weights.

@@ -30,6 +30,9 @@ type TiledPart struct {
 // tiledTaps are those of a 3x3 kernel.
 const tiledTaps = 9
 
+// packedSquares of 16 kernels go through one call.
+const packedSquares = 12
+
 // steps are the floats between the kernels of two output channels, and of two input channels.
 func (p TiledPart) steps() (out, in int) {
 	if p.Backward {
@@ -52,12 +55,12 @@ func (c TiledConv) pack(dst, w []float32, p TiledPart, outStep, inStep int) {
 	checkLen("packed weights", len(dst), c.PackedLen())
 	checkLen("weights", len(w), p.Cout*p.Cin*tiledTaps)
 	var half [halfLen]float32
-	var kernels [square]float32 // [tap][input channel], and what follows the taps in w
+	var kernels [packedSquares * square]float32 // [square][tap][input channel], and what follows the taps in w
 	first, next := 0, Lanes
 	if p.Backward {
 		first, next = square-Lanes, -Lanes
 	}
-	plane := View{Data: kernels[min(first, square-tiledTaps*Lanes):], Row: 3 * Lanes}
+	plane := View{Data: kernels[min(first, square-tiledTaps*Lanes):], Chan: square, Row: 3 * Lanes}
 	var exact []float32 // a row at all positions, before it is quantized
 	if p.Column < c.Quantized {
 		exact = make([]float32, c.positions()*wholeLanes(p.Cin))
@@ -68,19 +71,23 @@ func (c TiledConv) pack(dst, w []float32, p TiledPart, outStep, inStep int) {
 		if exact != nil {
 			to, step = exact, wholeLanes(p.Cin)
 		}
-		for i := 0; i < p.Cin; i += Lanes {
+		for i := 0; i < p.Cin; {
 			from := w[o*outStep+i*inStep:]
-			if i+Lanes <= p.Cin && len(from) >= (Lanes-1)*inStep+Lanes {
-				transposeArgs{dst: &kernels[first], dstRow: 4 * next, src: &from[0], srcRow: 4 * inStep, n: 1}.run()
+			// A square is read beyond its last kernel, so the last one of w is copied.
+			n := min(packedSquares, (p.Cin-i)/Lanes, (len(from)+inStep-Lanes)/(Lanes*inStep))
+			if n > 0 {
+				transposeArgs{dst: &kernels[first], dstRow: 4 * next, dstStep: 4 * square, src: &from[0], srcRow: 4 * inStep, srcStep: 4 * Lanes * inStep, n: n}.run()
 			} else {
-				clear(kernels[:])
+				n = 1
+				clear(kernels[:square])
 				for j := range min(Lanes, p.Cin-i) {
 					for t, v := range from[j*inStep:][:tiledTaps] {
 						kernels[first+t*next+j] = v
 					}
 				}
 			}
-			c.between(c.whole(), plane, to[i:], step, 1, half[:]).run(transformWeights)
+			c.between(c.whole(), plane, to[i:], step, n, half[:]).run(transformWeights)
+			i += n * Lanes
 		}
 		for position := range len(exact) / step {
 			toInt16(&row[position*c.matrixLen()], &exact[position*step], p.Cin, 1)

@@ -362,6 +362,9 @@ func (d *draft) choose() (err error) {
 	if d.base, err = pretrained.Load(cmp.Or(d.Base, pretrained.General)); err != nil {
 		return terminal.Usage(problem.BadBase.Wrap(err))
 	}
+	if d.base.Text != nil { // which knows more than a mixture of its latents would learn
+		d.Method = cmp.Or(d.Method, methodLoDA)
+	}
 	if d.source, err = fromConfig(d.base.Source, d.Beside); err != nil {
 		return err
 	}

@@ -36,3 +36,18 @@ func lodaAlone(s *config.RunSpec, grouped bool) {
 	s.Sample = config.Sample{Images: 10_000, Sampler: "ddpm", Steps: 12}
 	s.Evaluate.Epochs = 12
 }
+
+// textToImage changes the settings for Stable Diffusion. They are not measured: layers and learning rate are those of
+// DP-LDM's published recipe (Lyu et al. 2023, arXiv 2305.15759).
+func textToImage(s *config.RunSpec) {
+	const mostRate = 2e-3
+	a, f := &s.Adapter, &s.Finetune
+	a.Targets, a.ClassMultiplier = []string{"attention"}, 1
+	setLearningRate(f, min(f.LearningRate, mostRate))
+	if s.Mixture != nil {
+		return
+	}
+	// Adapters for all timesteps are what load_lora_weights gives. Guidance needs the empty prompt trained, too.
+	f.TimeRange, f.TimePower, f.LabelDrop = []float64{0, 1}, 1, 0.1
+	s.Sample = config.Sample{Images: 1000, Sampler: "dpm++", Steps: 20, Guidance: 1}
+}

@@ -66,8 +66,12 @@ func (d *draft) chooseSize() (box, canvas [2]int, _ error) {
 	own, multiple := d.base.Traits.Image, d.base.SideMultiple()
 	canvas = [2]int{own[1], own[2]}
 	if d.Size != 0 {
-		if canvas = [2]int{d.Size, d.Size}; d.Size < 2*multiple || d.Size > maxSize || d.Size%multiple != 0 {
-			return box, canvas, terminal.Public(fmt.Errorf("--size must be a multiple of %d from %d to %d for base %s, not %d", multiple, 2*multiple, maxSize, d.base.Source, d.Size))
+		least, most := 2*multiple, maxSize
+		if d.base.Text != nil {
+			least, most = multiple, maxResize
+		}
+		if canvas = [2]int{d.Size, d.Size}; d.Size < least || d.Size > most || d.Size%multiple != 0 {
+			return box, canvas, terminal.Public(fmt.Errorf("--size must be a multiple of %d from %d to %d for base %s, not %d", multiple, least, most, d.base.Source, d.Size))
 		}
 	} else if d.Resize == [2]int{} && d.enlarges() {
 		if side := d.chooseSide(); side != max(own[1], own[2]) {

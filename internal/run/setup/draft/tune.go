@@ -77,6 +77,9 @@ func setTuned(r *phase.Run, grouped bool) error {
 	if adaptersAlone {
 		lodaAlone(s, grouped)
 	}
+	if r.Base.Text != nil {
+		textToImage(s)
+	}
 	s.Sample.Images = boundImages(r, s.Sample.Images)
 	if len(r.Classes) == 1 { // there is nothing to classify
 		s.Evaluate.Classifiers = []string{}

@@ -42,6 +42,7 @@ type Forecast struct {
 
 	Phases    map[string]any       `json:"phases,omitempty"` // by the names of their sections
 	Latents   *Latents             `json:"latents,omitempty"`
+	GPUBytes  int64                `json:"least_gpu_bytes,omitempty"` // see GPUMemory
 	Work      Workload             `json:"work"`
 	Rates     *Rates               `json:"rates"` // null: not measured
 	Cluster   string               `json:"cluster,omitempty"`
@@ -111,6 +112,9 @@ func New(ctx context.Context, spec *config.RunSpec, o Options) (*Forecast, error
 		return nil, err
 	}
 	f.Latents = latents
+	if f.GPUBytes, err = GPUMemory(r); err != nil {
+		return nil, err
+	}
 	held, heldErr := r.AtEpsilon(spec.Privacy.Epsilon)
 	if heldErr == nil {
 		f.HeldSigma = held.Training().NoiseMultiplier()

@@ -7,6 +7,7 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/device/cuda"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/run/runplan"
 )
@@ -53,6 +54,19 @@ func (l *Latents) Text(unit string) string {
 	}
 	return fmt.Sprintf("latents: %dx%dx%d by a public autoencoder (sha256 %.12s…), at no ε; %s of them beside %s of images%s; a worker takes %s to encode and %s to decode",
 		l.Shape[0], l.Shape[1], l.Shape[2], l.Autoencoder, terminal.Bytes(l.MemoryBytes), terminal.Bytes(l.ImageBytes), each, terminal.Bytes(l.EncoderBytes), terminal.Bytes(l.DecoderBytes))
+}
+
+// GPUMemory is the least that fine-tuning a text-to-image base takes of a GPU's memory, in bytes; 0 for any other base.
+// It is for bfloat16 and the default micro-batch, whatever this machine has.
+func GPUMemory(r *runplan.Plan) (int64, error) {
+	if r.Network == nil || r.Base.Text == nil {
+		return 0, nil
+	}
+	list, err := r.Network.List()
+	if err != nil {
+		return 0, err
+	}
+	return cuda.LeastMemory(list, cuda.Options{Precision: cuda.BFloat16, Lanes: choice.DefaultBatch})
 }
 
 // GarbagePercent is how far the program lets its heap grow beyond what is live, which is half of Go's default.
@@ -112,6 +126,6 @@ func workerMemory(r *runplan.Plan) (int64, error) {
 		cache = max(cache, p.Forecast().CacheBytes)
 	}
 	m, threads := exe.Memory(), runplan.Streams(r.Spec.Workers)
-	onEach := threads / runplan.Cards(r.Spec.Workers) // one GPU must have room for these
+	onEach := m.Streams(threads / runplan.Cards(r.Spec.Workers)) // one GPU must have room for these
 	return m.Weights + int64(onEach)*(m.ArenaPerStream+m.GradientPerStream) + r.HostBytes(threads) + cache, nil
 }

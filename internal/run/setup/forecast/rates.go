@@ -179,6 +179,9 @@ func (r benchmark) sampleRate(ctx context.Context, atLeast time.Duration) (rate,
 		return rate{}, err
 	}
 	g.Settings.Steps = min(g.Settings.Steps, measuredSteps)
+	if r.Base.Text != nil { // one step takes a processor most of a minute
+		g.Settings.Steps = 1
+	}
 	cores := r.dev.Streams(runtime.NumCPU())
 	step, err := SampleStep(g, cores*r.dev.Lanes())
 	if err != nil {

@@ -1,0 +1,83 @@
+package pretrained
+
+import (
+	"bytes"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/dploda/dploda/internal/network/hub"
+	"github.com/dploda/dploda/internal/network/hub/hubtest"
+)
+
+const prompted = "testdata/prompted/base"
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestATextToImageBaseIsTheSameEverywhere: saved, fetched from the hub, and made of the files that a cluster stores.
+func TestATextToImageBaseIsTheSameEverywhere(t *testing.T) {
+	want, err := Load(prompted)
+	must(t, err)
+	files := map[string][]byte{}
+	must(t, fs.WalkDir(os.DirFS(prompted), ".", func(name string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			files[name], err = os.ReadFile(filepath.Join(prompted, name))
+		}
+		return err
+	}))
+	client := hub.Client{Endpoint: hubtest.Start(t, files).URL, Cache: t.TempDir(), Timeout: 1 << 36}
+	fetched, err := client.Fetch(t.Context(), hub.Ref{Repo: hubtest.Repo, Revision: "main"}, hub.Base)
+	must(t, err)
+	source, err := Open(fetched.Folder, "run.yaml")
+	must(t, err)
+	saved, stored, piece := t.TempDir(), t.TempDir(), 0
+	must(t, want.Save(saved))
+	for _, f := range source.Files { // each is one piece
+		content, err := source.Piece(piece)
+		must(t, err)
+		must(t, os.MkdirAll(filepath.Dir(filepath.Join(stored, f.Name)), 0o755))
+		must(t, os.WriteFile(filepath.Join(stored, f.Name), content, 0o644))
+		piece++
+	}
+	for _, folder := range []string{saved, fetched.Folder, stored, filepath.Join(prompted, "unet")} {
+		got, err := Load(folder)
+		if must(t, err); got.Hash != want.Hash || got.Traits != want.Traits || got.Traits.TextEncoder == "" {
+			t.Errorf("%s has the traits %+v, not %+v", folder, got.Traits, want.Traits)
+		}
+	}
+
+	again, err := Load(prompted)
+	if must(t, err); again == want || again.Base != want.Base {
+		t.Error("a second Load does not return a copy that shares the weights")
+	}
+	settings := filepath.Join(saved, "tokenizer", "tokenizer_config.json")
+	must(t, os.WriteFile(settings, bytes.Replace(files["tokenizer/tokenizer_config.json"], []byte("24"), []byte("9"), 1), 0o644))
+	if _, err := Load(saved); err == nil || !strings.Contains(err.Error(), "bring those back") {
+		t.Errorf("with another tokenizer: %v", err)
+	}
+	must(t, os.RemoveAll(filepath.Join(stored, "text_encoder")))
+	if _, err := Load(stored); err == nil || !strings.Contains(err.Error(), "name the whole pipeline's folder") {
+		t.Errorf("without a text encoder: %v", err)
+	}
+}
+
+func TestATextToImageBaseTakesOtherSizes(t *testing.T) {
+	b, err := Load(prompted)
+	must(t, err)
+	view, err := b.For([]int{3, 12, 20})
+	if must(t, err); view.Layout().Height != 6 || view.Codec().Latent.W != 10 {
+		t.Errorf("images of 12x20 have latents of %v", view.Codec().Latent)
+	}
+	for _, image := range [][]int{{3, 10, 8}, {1, 8, 8}, {4, 8, 8}} {
+		if _, err := b.For(image); err == nil {
+			t.Errorf("%v is taken", image)
+		}
+	}
+}
