@@ -142,8 +142,7 @@ func (c *Coordinator) rejoin(ctx context.Context, r ledger.RunView) error {
 	return nil
 }
 
-// sameImages compares the images with the version that the run was admitted with. A coordinator
-// without a fleet takes no step, and so needs none.
+// sameImages compares the images with the version that the run was admitted with. A coordinator without a fleet does not train, and so needs no images.
 func (c *Coordinator) sameImages(ctx context.Context, then ledger.Admit) error {
 	if then.Version == (ledger.VersionID{}) || c.opt.Fleet == nil {
 		return nil
@@ -177,8 +176,8 @@ func errOtherImages(run ledger.RunID) error {
 // as place saw it. If another entry has come in since, the ledger refuses them with ledger.ErrStale.
 type placement struct {
 	admit ledger.Admit
-	// register opens a new cohort, or the domain of a run on public images. It is nil if neither is needed, or if a
-	// process that ended before its Admit has done that already.
+	// register opens a new cohort, or the domain of a run on public images. It is nil if neither is needed, or
+	// if an earlier attempt registered it and then stopped before admitting the run.
 	register *ledger.Register
 	// attach makes the images part of the domain. Their tags must be durable first.
 	attach *ledger.Attach

@@ -110,8 +110,8 @@ func (l *phaseLoop) lead(ctx context.Context, term uint64) (done bool, err error
 // ignore generations lower than one that they have seen.
 func (l *phaseLoop) firstGeneration(start uint64) uint64 { return l.term<<40 | start<<24 }
 
-// beforeRetry is called when lead has returned before the phase's end. It waits until it is worth checking again who
-// leads. If waiting cannot mend the cause, it returns the cause.
+// beforeRetry is called when lead has returned before the phase's end. It pauses before the next check of who leads,
+// or returns cause if a retry cannot help.
 func (l *phaseLoop) beforeRetry(ctx context.Context, lacks *lacking, cause error) error {
 	var file absent
 	switch {
@@ -213,8 +213,9 @@ func (l *phaseLoop) learn(step uint64, sum []int32) error {
 	return err
 }
 
-// A publisher makes a sum durable on a majority of the replicas, and returns its hash. The replicas must reach the
-// state that want returns. want waits for this replica's learner, and returns nil if that failed.
+// A publisher makes a sum durable on a majority of the replicas, and returns its hash. After applying the sum, each
+// replica must have the state hash that the callback returns. The callback blocks until the local learner has applied the sum,
+// and returns nil if that failed.
 type publisher func(want func() []byte) (ledger.Hash, error)
 
 // replicate applies the sum of a charge to the learner while it publishes the sum.

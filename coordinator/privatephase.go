@@ -28,7 +28,7 @@ type privatePhase struct {
 
 	initial []byte          // the learner's initial state
 	known   bool            // State and Applied describe what the learner holds
-	ahead   ledger.ChargeID // the charge of the last sum applied, if its Commit may not be in the ledger
+	ahead   ledger.ChargeID // the charge of the last sum applied, until its Commit shows in the ledger
 	mark    core.Mark       // of the checkpoint that the learner was rebuilt from
 
 	// The remaining fields belong to a term in which this replica leads.
@@ -49,7 +49,7 @@ func newPrivatePhase(c *Coordinator, p Phase, index int, observe func(Progress))
 	if err != nil {
 		return nil, err
 	}
-	if c.opt.fault != nil { // in tests of one replica: the stores of several are in use already
+	if c.opt.fault != nil { // only in tests of one replica: a cluster's stores are already in use here
 		files.checkpoints.InjectFaults(c.opt.fault)
 		files.sums.InjectFaults(c.opt.fault)
 	}
@@ -79,8 +79,8 @@ func (s *privatePhase) readPushed(sections []checkpoint.Section) (func() ([]byte
 	return func() ([]byte, error) { return s.take(n) }, err
 }
 
-// take applies a noised sum on a follower. The leader builds a sum only on a committed state, so the sum
-// proves that Commit even if this replica's ledger does not show it yet.
+// take applies a noised sum on a follower. The leader computes a sum only from a committed state.
+// So the previous step is committed, even if this replica's ledger does not show that yet.
 func (s *privatePhase) take(n noisedSum) ([]byte, error) {
 	switch {
 	case s.Applied == int(n.from.step)+1 && s.ahead == n.charge: // the leader asks again
@@ -98,7 +98,7 @@ func (s *privatePhase) take(n noisedSum) ([]byte, error) {
 }
 
 func (s *privatePhase) takeOver(ctx context.Context) error {
-	if view := s.phaseView(); view.Complete || view.Closed { // the barrier has shown that the phase is over, so the secret may be gone
+	if view := s.phaseView(); view.Complete || view.Closed { // an earlier leader has finished the phase, and may have destroyed the run's key
 		return nil
 	}
 	if err := s.c.checkFiles(); err != nil {

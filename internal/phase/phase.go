@@ -46,8 +46,8 @@ type Method struct {
 
 // Phase is a method fitted to a config. It is immutable, and holds public values only.
 //
-// Task and Learner are called once for each mechanism, in order. They must use the mechanism that they are given and
-// not their own, since it is what the ledger admitted or an audit chose.
+// Task and Learner are called once for each mechanism, in order. They must use the mechanism
+// in their argument, which the ledger admitted or an audit chose, and not the one in Info.Mechanisms.
 type Phase interface {
 	About() Info
 	// Task computes the clipped contributions of units, on a worker.
@@ -99,7 +99,7 @@ type Info struct {
 	Assumes  []string
 
 	File string // what it leaves in share/ for sampling
-	// Dispensable says that a model is better without File if the phase ended too short to be usable.
+	// Dispensable makes the model leave File out if the phase stopped after too few steps to be usable.
 	Dispensable bool
 	Ablations   []Ablation
 }
@@ -115,8 +115,8 @@ func (Info) Forecast() Forecast { return Forecast{} }
 
 // Ablation is a classifier that the report trains for comparison, on data declared public.
 type Ablation struct {
-	// If Title is empty, the classifier is trained on the run's own synthetic images. Otherwise images are drawn for it
-	// under that title, by a model that has only Files and, if Untrained, the adapter before training.
+	// If Title is empty, the classifier is trained on the run's own synthetic images. Otherwise it is trained on a separate set of images, which Title names.
+	// The model that draws them has only Files. With Untrained, its adapter is the one from before training.
 	Title     string
 	Files     []string
 	Untrained bool
@@ -190,7 +190,7 @@ type Forecast struct {
 	// ClassSignal is the number of units in an average class divided by the noise multiplier. Only a phase that decides
 	// what the images show sets it, and the forecast's verdict then follows from it.
 	ClassSignal float64
-	Thinned     float64 // the fraction of its μ² that is lost since it does not read all units
+	Thinned     float64 // the fraction of the phase's budget, in μ² of Gaussian DP, that is lost because it reads only some units
 	CacheBytes  int64   // the memory that each worker holds while the phase lasts
 }
 
@@ -217,7 +217,7 @@ func (o *Outcome) Summarise(summary string) section.Section {
 	return section.Section{Phase: &section.Phase{Summary: summary, EpsilonAlone: o.EpsilonAlone}}
 }
 
-// Find returns the first of the phases or learners that is a T. A Fit stands for its Estimator too.
+// Find returns the first of the phases or learners that is a T. If a learner is a Fit whose Estimator is a T, Find returns that Estimator.
 func Find[T, E any](among []E) (found T, ok bool) {
 	for _, e := range among {
 		found, ok = any(e).(T)

@@ -8,8 +8,8 @@ import (
 	"github.com/dploda/dploda/internal/device/cpu"
 )
 
-// A PostProcess makes a Fit's file instead of Encode. It runs once, after all phases, so it may take longer than
-// replicas wait for a step. It reads only released values, and does not change the Fit's state.
+// A PostProcess makes a Fit's file instead of Encode. It runs once, after all phases, so the replicas' time limit for a
+// step does not apply. It reads only released values, and does not change the Fit's state.
 type PostProcess struct {
 	// File returns the file. It passes the work that needs a device to the Pool, in pieces.
 	File func(context.Context, Pool) ([]byte, error)

@@ -32,9 +32,9 @@ type Run struct {
 	Classifier *classifier.Direct // the network of a direct run, if it has one
 	Opener     task.Opener        // of a direct run's classifier
 	Phases     []Phase            // those added so far
-	Fixed      []float64          // the ε of each phase that Method.Fixed names
-	// SelectByFirstImage makes a guide without a pilot choose the units that it reads by their first image instead of
-	// their Coins. Only runs that began that way have it.
+	Fixed      []float64          // the ε that each phase reserves through Method.Fixed
+	// SelectByFirstImage makes a guide without a pilot decide by a unit's first image, and not by its Coins, whether to read the unit.
+	// It is set only to resume a stored run that used this rule.
 	SelectByFirstImage bool
 	EndedAt            int // the number of images at which the sampling was ended early; else 0
 }
@@ -127,8 +127,8 @@ func (r *Run) Timed(n statistics.Network, shape device.Shape) func(context.Conte
 }
 
 // Subsampled returns a mechanism whose steps cost epsilon together. Each step reads all units or, if there are more
-// than batch, a Poisson sample of about that size. Contributions have a norm of 1. dim chooses their length, given the
-// signal: the units of a step divided by the noise multiplier.
+// than batch, a Poisson sample of about that size. Contributions are clipped to norm 1. The function dim returns
+// their dimension, given the signal: the units of a step divided by the noise multiplier.
 func (r *Run) Subsampled(name string, epsilon float64, steps, batch int, dim func(signal float64) int) (plan.Mechanism, error) {
 	batch = min(batch, r.Spec.Nominal())
 	q := float64(batch) / float64(r.Spec.Nominal())

@@ -74,7 +74,7 @@ func cellsOf(t *table.Table, column int) (cells []string) {
 func (g Grouping) peopleInTables(y layout.Layout, dir string, l *layout.Listing) (found problem.List) {
 	t, err := layout.Open(y, dir)
 	if err != nil {
-		return nil // it was listed before
+		return nil // the listing has already reported this error
 	}
 	defer t.Close()
 	paths, told := layout.Paths(l.Images), map[string]bool{}
@@ -131,7 +131,7 @@ func isSpreadsheet(file string) bool {
 }
 
 // unreadPeople returns a problem for a table that may name people but cannot be read to its end. rows and err are the
-// result of opening it. The first line shows the columns in any encoding. A spreadsheet that cannot be opened always
+// result of opening it. If the table cannot be opened, its raw first line still shows the column names. A spreadsheet that cannot be opened always
 // counts, since nothing shows what it holds.
 func (g Grouping) unreadPeople(t datadir.Dir, file string, rows *table.Table, err error) *problem.Problem {
 	var columns []string

@@ -44,8 +44,8 @@ type Proposal struct {
 	boxTables    []string
 	unknownNotes string // a file that may be an annotation, and is of no known format
 	given        Given
-	lacksLabel   bool // its table has no column of the name given
-	isText       bool // its table is no workbook
+	lacksLabel   bool // the labels' table lacks the column that --label names
+	isText       bool // the labels' table is not a workbook
 }
 
 // Given is what the owner has said beside the layout.
@@ -101,7 +101,7 @@ func archiveMode(dir string, y layout.Layout) string {
 	y.Archives = archive.Folders
 	t, err := layout.Open(y, dir)
 	if err != nil {
-		return "" // it is opened again
+		return "" // Propose opens the folder again, and reports the error
 	}
 	defer t.Close()
 	if t.FS.(archive.FS).Sharded {
@@ -235,8 +235,8 @@ func proposeClasses(t datadir.Dir, p *Proposal, all []datadir.File) error {
 	return err
 }
 
-// mentionTable asks about a table that gives the images in class folders other classes: the folders
-// may be places or days at which they were taken.
+// mentionTable asks which is right if a table and the folders disagree about the classes. The folders may only say where or when
+// the images were taken.
 func mentionTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []string) {
 	other := &Proposal{Layout: p.Layout, given: Given{Classes: true}}
 	if found, err := proposeTable(t, other, all, tables); !found || err != nil {
@@ -538,7 +538,7 @@ func nested(t datadir.Dir, p *Proposal, s shape) error {
 		p.Layout.Paths = "CLASS/**"
 	}
 	if s.deepest > 2 || units == fmt.Sprint(" --unit-folder ", p.given.UnitFolder) {
-		units = "" // folders of people lie at several heights, or it is given
+		units = "" // the people's folders lie at several depths, or the owner has already given this depth
 	}
 	another, ofUnits := "", ""
 	if p.given.UnitFolder == 0 {
@@ -551,8 +551,8 @@ func nested(t datadir.Dir, p *Proposal, s shape) error {
 	return nil
 }
 
-// areIdentifiers reports whether the folders of one level look like identifiers beside those of the
-// other level: there are many more of them, and most hold a number. A person may have any number of images.
+// areIdentifiers reports whether the folders of one level look like identifiers, compared with the other level: there are
+// many more of them, and most hold a number. The number of images in a folder does not count.
 func areIdentifiers(names, others []string) bool {
 	numbered := 0
 	for _, name := range names {

@@ -114,8 +114,7 @@ func (p *Proposal) imageOf(file string) string {
 	return ""
 }
 
-// sharedAmong returns at most maxTables of the files, preferring those that are named like no image and so may serve
-// many.
+// sharedAmong returns at most maxTables of the files, preferring those whose names match no image, since they may annotate many images.
 func (p *Proposal) sharedAmong(files []string) []string {
 	rank := func(file string) int { return min(len(p.imageOf(file)), 1) }
 	files = slices.SortedStableFunc(slices.Values(files), func(a, b string) int { return rank(a) - rank(b) })
@@ -150,7 +149,7 @@ func (p *Proposal) unread(t datadir.Dir, files []string) (found []Unread) {
 	return found
 }
 
-// DoWithout is the remedy for annotations that cannot be read, and ComeWithout what follows from it.
+// DoWithout tells the owner how to go on without unreadable annotations. ComeWithout says what the output then lacks.
 const (
 	DoWithout   = "--annotations none does without them, and " + ComeWithout
 	ComeWithout = "the synthetic images will come without masks or boxes"
@@ -198,7 +197,7 @@ func (p *Proposal) accountFor(t datadir.Dir, found []*pairing, files []string) {
 	})
 	p.Unread = p.unread(t, files)
 	own, other := best.alternative(files)
-	i := slices.IndexFunc(p.Unread, func(u Unread) bool { // of the same format, and likely of an image that is there
+	i := slices.IndexFunc(p.Unread, func(u Unread) bool { // a file in best's format, which probably annotates one of the images
 		shared := annotation.Shared(best.spec.Format)
 		image := p.imageOf(u.File)
 		return annotation.FormatOf(u.File) == best.spec.Format && !otherObjects.MatchString(path.Base(u.File)) && (shared && !layout.IsHeldOut(partOf(u.File)) || !shared && best.covered[image] != nil && partOf(u.File) == partOf(image))

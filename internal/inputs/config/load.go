@@ -31,7 +31,7 @@ func LoadRun(path string) (*RunSpec, error) {
 	return load(path, ParseRun, func(r *RunSpec) *Data { return &r.Data })
 }
 
-// ParseRun is LoadRun for a file's content. Errors call the file name, and env may be nil.
+// ParseRun is LoadRun for a file's content. name is the file's name in errors. env may be nil.
 func ParseRun(name string, content []byte, env Lookup) (*RunSpec, error) {
 	spec := defaultRun()
 	return parse(name, content, env, &spec)
@@ -42,7 +42,7 @@ func LoadPretrain(path string) (*PretrainSpec, error) {
 	return load(path, ParsePretrain, func(p *PretrainSpec) *Data { return &p.Data })
 }
 
-// load parses a file, and notes in the spec's data where it lies.
+// load parses a config file, and records the file's folder in the spec's Data.
 func load[S any](path string, parse func(string, []byte, Lookup) (*S, error), data func(*S) *Data) (*S, error) {
 	content, err := read(path)
 	if err != nil {

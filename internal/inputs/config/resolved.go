@@ -69,8 +69,8 @@ func onlyKeys(text yaml.MapSlice, keys []string) yaml.MapSlice {
 func (p *PretrainSpec) Resolved() []byte { return marshal(p.text(samePretrain)) }
 
 // Hash identifies what the run computes, in every version of dploda. It leaves out the keys that may change when the
-// run is resumed: workers, checkpoint_every, data.skip_checks and all paths. The run compares the files' contents
-// instead of their paths.
+// run is resumed: workers, checkpoint_every, data.skip_checks and all paths. A resumed run
+// checks separately that the contents of those files are unchanged.
 func (r *RunSpec) Hash() string {
 	return hash(r.text(func(r RunSpec) RunSpec {
 		r.Workers, r.CheckpointEvery, r.Data.SkipChecks = Workers{}, 0, nil

@@ -11,7 +11,7 @@ import (
 // textOf returns the canonical text of a spec, which stands for it in run folders, in a cluster's log and in
 // hashes. Every version of dploda must write the same text for the same spec. It has
 //
-//   - the frozen keys (FrozenRunKeys, FrozenPretrainKeys) in their fixed order, whatever their values, and
+//   - the frozen keys (FrozenRunKeys, FrozenPretrainKeys) in their fixed order, even at their defaults, unless they are nil or empty with omitempty, and
 //   - in alphabetical order, each other key whose value differs from its default.
 //
 // So adding a key to dploda changes the text of only those configs that use it. For the same reason a default

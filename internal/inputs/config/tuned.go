@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// DefaultsTuned is the value of the key defaults that makes left-out keys follow from the public values.
+// DefaultsTuned is the value in "defaults: tuned". Keys that such a config omits are computed from its ε, nominal size and other public settings.
 const DefaultsTuned = "tuned"
 
-// ErrNeedsTuning refuses a config where its base and encoder are not at hand to tune it.
+// ErrNeedsTuning is returned for a config with "defaults: tuned" by code that lacks the base and the encoder to tune it with.
 var ErrNeedsTuning = errors.New("a config with 'defaults: tuned' cannot be taken here: " +
 	"give the whole config, which 'dploda run --dry-run' prints")
 

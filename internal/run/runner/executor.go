@@ -13,7 +13,7 @@ import (
 )
 
 // executor holds everything that differs between a run on this machine (type local) and a run on one
-// coordinator of a cluster (type replicated). Each part has one user, and no stage after prepareStage gets the whole.
+// coordinator of a cluster (type replicated). The stages after prepareStage get only the parts that they need.
 type executor struct {
 	profile
 	intake    intake                    // for prepareStage
@@ -35,7 +35,7 @@ type profile struct {
 	storedConfig  *config.RunSpec // the config as the run folder keeps it
 	workerThreads int             // the threads of one worker, which size its pieces of work
 	workerCards   int             // the GPUs of one worker; 0 if that is not known
-	probeThreads  int             // the probe takes the memory of this many threads
+	probeThreads  int             // the probe allocates as much memory as this many threads would
 	imageCopies   uint64          // how many copies of the synthetic images' files are on disk at once
 	beginAnew     string          // tells the user how to begin another run
 	unattended    bool            // nobody is at a terminal

@@ -15,7 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/run/runner/rundata"
 )
 
-// fitStage takes the private phases on the training units, and saves what they released. It returns nil
+// fitStage runs the private phases on the training units, and saves what they released. It returns nil
 // for a run that makes no images.
 func fitStage(ctx context.Context, steps *privateSteps) (*model, error) {
 	switch {
@@ -36,8 +36,8 @@ func fitStage(ctx context.Context, steps *privateSteps) (*model, error) {
 	return steps.models.load()
 }
 
-// privateSteps takes a run's steps on private images, for the fit and for the score. Both share one
-// coordinator: a second one would count its generations from the start, and the workers would ignore them as old.
+// privateSteps takes a run's steps on private images, for the fit and for the score. The fit and the score share one coordinator.
+// A second coordinator would number its assignments from the start, and the workers would ignore them as stale.
 type privateSteps struct {
 	workspace
 	id      ledger.RunID
@@ -51,7 +51,7 @@ type privateSteps struct {
 	spent                func(ledger.View) // RunOptions.Spent
 	intercept            interceptor
 
-	opened *admitted // while steps are to come; see open
+	opened *admitted // set by open; nil before that, and after close
 }
 
 func newPrivateSteps(p *prepared, account runLedger, workers *workerPool) *privateSteps {
@@ -62,12 +62,12 @@ func newPrivateSteps(p *prepared, account runLedger, workers *workerPool) *priva
 	}
 }
 
-// fit takes the phases on the training units.
+// fit runs the phases on the training units.
 func (s *privateSteps) fit(ctx context.Context) error {
 	return s.take(ctx, rundir.StageFit, phase.Coordinator{})
 }
 
-// score takes the phases on the held-out units. models are those to test, as phase.Models encodes them.
+// score runs the phases on the held-out units. models are those to test, as phase.Models encodes them.
 func (s *privateSteps) score(ctx context.Context, models []byte) error {
 	if s.lacking != nil {
 		return s.lacking
@@ -98,7 +98,7 @@ func (s *privateSteps) take(ctx context.Context, stage string, given phase.Coord
 	if err := s.folder.MarkDone(stage); err != nil {
 		return err
 	}
-	// No private step follows the score, a fit without one, or a fit that left a phase out (see narrowTo).
+	// The private steps are over after the score, or after the fit if the run has no score or left a phase out (see narrowTo).
 	if stage == stageScore || !s.Scored() || len(included) < len(learners) {
 		c.ResultsKept()
 		s.close()

@@ -70,7 +70,7 @@ func prepareStage(ctx context.Context, s *session) (*prepared, error) {
 	return p, ctx.Err()
 }
 
-// identify opens the images that the run needs, and gives a run without an identity one.
+// identify opens the images that the run needs, and creates the run's identity if it has none.
 func (p *prepared) identify(need need) (err error) {
 	if need == needNever {
 		p.obs.Note("the run's private steps are over, so it reads no image")
@@ -90,7 +90,7 @@ func (p *prepared) identify(need need) (err error) {
 		err = adviseClosing(err, p.session, p.identity)
 	}
 	p.lacking = fmt.Errorf("%w: %w", ErrImagesNeeded, err)
-	if unattended && p.folder.Done(stageClassifier) { // at once, so that a coordinator which has them leads
+	if unattended && p.folder.Done(stageClassifier) { // fail now, so that a coordinator which has the images can lead
 		return p.lacking
 	}
 	p.obs.Note("the private images are not as they were: the run goes on with all that needs none")
@@ -225,7 +225,7 @@ func homeKinds(spec *config.RunSpec, id *rundir.Identity) []string {
 	if named := spec.Workers.Kinds; len(named) > 0 {
 		return slices.Sorted(slices.Values(named))
 	}
-	// Several types need the speeds that only a config gives, so take one. The list is sorted, and a GPU's type sorts
+	// Mixing device types needs their speeds, which only a config can give, so use a single type. The list is sorted, and a GPU's type sorts
 	// last.
 	return id.Kinds[max(0, len(id.Kinds)-1):]
 }

@@ -44,8 +44,7 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-// ErrComplete says that a run folder's run was complete before this call; its
-// report comes with it.
+// ErrComplete is returned by Run, together with the report, if the run had already finished.
 var ErrComplete = errors.New("the run is complete")
 
 // RunOptions are what a run takes besides its config.
@@ -109,7 +108,7 @@ func Run(ctx context.Context, spec *config.RunSpec, opts RunOptions, obs watch.O
 			"which says that the images are no secret")
 	}
 	resolve := runplan.ResolveAt
-	if disk.Exists(opts.Out, "stages", rundir.StageReport) { // nothing is trained, so the method may be superseded
+	if disk.Exists(opts.Out, "stages", rundir.StageReport) { // the run will train no more, so a superseded method is accepted
 		resolve = runplan.LoadFinished
 	}
 	resolved, err := resolve(spec, cmp.Or(opts.Base, spec.Base))
