@@ -5,7 +5,8 @@
 By DDIM, with diffusers' scheduler. `dploda sample` has more samplers and draws the
 run's own images; the noise here is PyTorch's, so these are others of the same model.
 With --check the noise comes from a file of `dploda export --format check`, and the
-images must be dploda's.
+images must be dploda's. The base is a UNet2DModel without a learned variance; the share's
+own pipeline draws with any.
 """
 
 import argparse

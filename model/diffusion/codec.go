@@ -106,39 +106,39 @@ func (c Codec) eachRow(grid, source []float32, f func(row, source []float32)) {
 	}
 }
 
-// Shuffle fills dst, the source in CHW order, from src in the grid's order.
+// Shuffle fills dst, the source in CHW order, from src in the grid's order and range.
 func (c Codec) Shuffle(dst, src []float32) {
-	factor := c.Factor
-	if factor == 1 {
-		copy(dst, src[:c.Source().Len()])
-		return
+	dst = dst[:c.Source().Len()]
+	if factor := c.Factor; factor == 1 {
+		copy(dst, src)
+	} else {
+		c.eachRow(src, dst, func(row, source []float32) {
+			for x, v := range row {
+				source[x*factor] = v
+			}
+		})
 	}
-	c.eachRow(src, dst, func(row, source []float32) {
-		for x, v := range row {
-			source[x*factor] = v
-		}
-	})
 	if c.UnitRange {
-		for i, v := range dst[:c.Source().Len()] {
+		for i, v := range dst {
 			dst[i] = float32(2*v) - 1
 		}
 	}
 }
 
-// Unshuffle fills dst in the grid's order from src, the source in CHW order.
+// Unshuffle is the inverse of Shuffle.
 func (c Codec) Unshuffle(dst, src []float32) {
-	factor := c.Factor
-	if factor == 1 {
-		copy(dst, src[:c.Source().Len()])
-		return
+	dst = dst[:c.Source().Len()]
+	if factor := c.Factor; factor == 1 {
+		copy(dst, src)
+	} else {
+		c.eachRow(dst, src, func(row, source []float32) {
+			for x := range row {
+				row[x] = source[x*factor]
+			}
+		})
 	}
-	c.eachRow(dst, src, func(row, source []float32) {
-		for x := range row {
-			row[x] = source[x*factor]
-		}
-	})
 	if c.UnitRange {
-		for i, v := range dst[:c.Source().Len()] {
+		for i, v := range dst {
 			dst[i] = (v + 1) / 2
 		}
 	}

@@ -284,10 +284,10 @@ class DplodaPipeline(DiffusionPipeline):
             for t in self.progress_bar(self.scheduler.timesteps):
                 x = self.scheduler.step(predict(self.scheduler.scale_model_input(x, t), t), t, x, **options).prev_sample
         x = F.pixel_shuffle(x, self.config.unshuffle)
-        if unit_range:
-            x = 2 * x - 1
         if self.config.grey:
             x = x.mean(1, keepdim=True)
+        if unit_range:
+            x = (2 * x - 1).clamp(min=-1)
         if self.vae is not None:
             x = self.vae.decode(x / self.vae.config.scaling_factor + (self.vae.config.get("shift_factor") or 0)).sample
         images = (job.paint(job.finish(x, refine))[:wanted] / 2 + 0.5).clamp(0, 1)

@@ -29,6 +29,8 @@ import (
 // baseFacts is a base model's folder.
 type baseFacts struct {
 	header
+	Network    string            `json:"network"`
+	UnitRange  bool              `json:"unit_range,omitempty"`
 	Parameters int               `json:"parameters"`
 	Tensors    int               `json:"tensors"`
 	Hash       string            `json:"sha256"`
@@ -44,6 +46,10 @@ func (f *baseFacts) title() string { return fmt.Sprintf("a base model of %d para
 
 func (f *baseFacts) rows(t *terminal.Table) {
 	t.Row("sha256", "%s", f.Hash)
+	t.Row("network", "%s", f.Network)
+	if f.UnitRange {
+		t.Row("its pixels", "go from 0 to 1")
+	}
 	t.Row("tensors", "%d", f.Tensors)
 	t.Row("channels of the blocks", "%v", f.Channels)
 	t.Row("class embeddings", "%d", f.Classes)
@@ -104,7 +110,7 @@ func inspectBase(path string) (facts, error) {
 		return nil, err
 	}
 	f := &baseFacts{
-		header: header{"base-model", path}, Tensors: len(b.Parameters()), Hash: b.Hash,
+		header: header{"base-model", path}, Tensors: len(b.Parameters()), Hash: b.Hash, Network: b.Layout().Class, UnitRange: b.Layout().UnitRange,
 		Channels: b.Layout().Levels, Classes: b.Layout().ClassRows, Traits: b.Traits, Notes: b.Notes,
 	}
 	for _, p := range b.Parameters() {

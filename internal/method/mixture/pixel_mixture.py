@@ -200,7 +200,7 @@ def refine(
     first = first_timesteps(alpha_bar, scale * strength * contrast_of(images).cpu(), end, replicated)
     x = denoise(predict, scale * images + (1 - scale), first, noise, alpha_bar, 1, prediction_type)
     x = (F.pixel_shuffle(x, images.shape[2] // noise.shape[2]) - (1 - scale)) / scale
-    return (x.mean(1, keepdim=True) if replicated else x).to(images)
+    return (x.mean(1, keepdim=True) if replicated else x).clamp(min=-1).to(images)
 
 
 def link(job: Any, mixture: dict[str, Tensor], settings: dict[str, Any]) -> None:

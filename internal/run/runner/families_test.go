@@ -2,6 +2,8 @@ package runner
 
 import (
 	"fmt"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -88,4 +90,29 @@ func TestABaseThatDrawsNoiseIsRefusedBeforeSpending(t *testing.T) {
 	p.Spec.Data.SkipChecks = nil
 	must(t, p.folder.MarkDone(rundir.MarkAdmitted)) // a run that has begun goes on
 	must(t, checkBase(t.Context(), p))
+}
+
+// Both kinds of mixture, and the refinement, must map their images to a network's range of 0 to 1 in Python as they do here.
+func TestPyTorchStartsFromTheMixturesOnMONAI(t *testing.T) {
+	python, base := pythonWithDiffusers(t), t.TempDir()
+	must(t, familytest.Untrained(t, "MONAI").Save(base))
+	script := "import sys\n"
+	for _, refined := range []bool{false, true} {
+		spec, opts := fromMixture(t, 1)
+		if refined {
+			spec, opts = guided(t, 1, 12)
+			spec.Sample.RefineNoise = 1
+		}
+		spec.Base, spec.Sample.Sampler, spec.Sample.Images, spec.Evaluate.Classifiers = base, "ddim", 600, nil
+		opts.TestSeed = new(uint64(1)) // so that the comparison of moments raises no false alarm
+		_, err := Run(t.Context(), spec, opts, nil)
+		must(t, err)
+		share := filepath.Join(opts.Out, "share")
+		script += fmt.Sprintf("sys.argv[1:] = %q, %q\n%s", share, filepath.Join(share, "samples.npz"), drawFromMixture)
+	}
+	cmd := exec.Command(python, "-c", script)
+	cmd.Env = append(os.Environ(), "OMP_NUM_THREADS=1", "HF_HOME="+t.TempDir())
+	if output, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v: %s", err, output)
+	}
 }

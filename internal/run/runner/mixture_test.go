@@ -116,7 +116,7 @@ pipe = DiffusionPipeline.from_pretrained(sys.argv[1], trust_remote_code=True)
 ours = numpy.load(sys.argv[2])["arr_0"].reshape(-1, 3, 8, 8, 1) / 255
 theirs = pipe(batch_size=600, num_inference_steps=2, generator=torch.Generator().manual_seed(1), output_type="np").images.reshape(-1, 3, 8, 8, 1)
 deviation = ours.std(0).mean()
-assert abs(theirs.mean(0) - ours.mean(0)).mean() < 0.25 * deviation, "the means differ"
+assert abs(theirs.mean(0) - ours.mean(0)).mean() < 0.25 * deviation, f"the means differ by {abs(theirs.mean(0) - ours.mean(0)).mean() / deviation:.2f} deviations"
 assert abs(theirs.std(0).mean() / deviation - 1) < 0.1, "the deviations differ"
 `
 

@@ -14,12 +14,15 @@ const methodLoDA = "loda"
 const maxLoDASteps = 320
 
 // lodaAlone changes the default settings to adapters alone, which draw from pure noise. The values are those
-// of the measured runs (docs/results/paper.md).
-func lodaAlone(s *config.RunSpec, grouped bool) {
+// of the measured runs (docs/results/paper.md). channels are those of the base's widest level.
+func lodaAlone(s *config.RunSpec, channels int, grouped bool) {
 	const (
 		batch, steps, rate = 512, 200, 0.02
 		// In units times ε: less lowers the learning rate, and more allows twice the rank.
 		signalForRate, signalForRank = 60_000, 500_000
+		// The rate suits the shipped bases. Networks as wide as ADM get a lower one, since an adapter's first weights shrink with the
+		// root of its input channels, and Adam's steps do not. Source: that reasoning, and no trial.
+		shippedChannels, wideChannels = 64, 256
 	)
 	a, f, signal := &s.Adapter, &s.Finetune, float64(s.Nominal())*s.Privacy.Epsilon
 	s.Mixture, s.Guide, s.Regions = nil, nil, nil
@@ -32,7 +35,11 @@ func lodaAlone(s *config.RunSpec, grouped bool) {
 		f.Copies = min(batch/f.Batch, maxCopies)
 	}
 	f.TimeRange, f.TimePower = []float64{0, 0.97}, 0.6 // the class is decided at high noise
-	setLearningRate(f, phase.TwoDigitsUp(rate*math.Sqrt(min(signal/signalForRate, 1))))
+	slower := min(signal/signalForRate, 1)
+	if channels > wideChannels {
+		slower *= shippedChannels / float64(channels)
+	}
+	setLearningRate(f, phase.TwoDigitsUp(rate*math.Sqrt(slower)))
 	s.Sample = config.Sample{Images: 10_000, Sampler: "ddpm", Steps: 12}
 	s.Evaluate.Epochs = 12
 }

@@ -3,6 +3,8 @@ package draft
 import (
 	"testing"
 	"time"
+
+	"github.com/dploda/dploda/internal/inputs/config"
 )
 
 func TestLoDAAloneSuitsUnitsAndHours(t *testing.T) {
@@ -29,4 +31,13 @@ func TestLoDAAloneSuitsUnitsAndHours(t *testing.T) {
 	}
 	refuses(t, twoClasses(t), Options{Epsilon: 8, Nominal: 300, Method: "lora"}, "--method must")
 	refuses(t, twoClasses(t), Options{Epsilon: 8, Nominal: 300, Method: methodLoDA, Encoder: "dinov2"}, "--encoder needs")
+}
+
+func TestAWideBaseLearnsMoreSlowly(t *testing.T) {
+	for channels, want := range map[int]float64{256: 0.02, 1024: 0.005} {
+		s := config.RunSpec{Data: config.Data{NominalSize: 25_000}, Privacy: config.Privacy{Epsilon: 10}}
+		if lodaAlone(&s, channels, false); s.Finetune.LearningRate != want {
+			t.Errorf("%d channels: the rate is %v, not %v", channels, s.Finetune.LearningRate, want)
+		}
+	}
 }

@@ -2,6 +2,7 @@ package draft
 
 import (
 	"path/filepath"
+	"slices"
 
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/inputs"
@@ -75,7 +76,7 @@ func setTuned(r *phase.Run, grouped bool) error {
 		return err
 	}
 	if adaptersAlone {
-		lodaAlone(s, grouped)
+		lodaAlone(s, slices.Max(r.Base.Layout().Levels), grouped)
 	}
 	if r.Base.Text != nil {
 		textToImage(s)
