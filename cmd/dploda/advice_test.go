@@ -91,6 +91,7 @@ var unreachable = []struct{ commands, holders, flags, why string }{
 	{".*", `(survey|annotation)\..*|dataset\.(survey|setAside|namesOfValues|complete|accountFor|forFiles|selectDICOM|proposeSkipped|ask).*`, ".*",
 		"a survey asks by init's flags, and aboutFlags says so after a dataset.SurveyError"},
 	{"init|plan|inspect data", `inputs\.(Folder|openFiles)`, "data", "init has read its folder, and the sentences name data.folder too"},
+	{"init", "cuda.plans", "device", "the forecast of a GPU's memory drops this error"},
 	{"init|plan", `main\.(connect|onCluster)`, "cluster|identity", "they take the cluster from the variables that the sentences name"},
 	{"run|inspect|coordinator|cluster (start|join)", `teacher\.open|pretrained\.PublicFeatures`, "base", "only a sampling of a stored teacher gets there"},
 	{"export|retrain", `sampling\..*`, "n|counts|classes|proportions|steps|threads|format|adapter|shard|finish|where", "they leave these options of a sampling at their defaults"},

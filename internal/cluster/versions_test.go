@@ -20,12 +20,12 @@ func previousFollower(o *CoordinatorOptions) {
 func TestNewJobsWaitUntilAllCoordinatorsAreUpgraded(t *testing.T) {
 	t.Parallel()
 	s := newTestSite(t)
-	founder, o := s.coordinator("c1", func(o *CoordinatorOptions) { o.reads = peer.LogVersion - 1 })
-	s.eventually("c1 is ready", func() bool { return founder.log.count("coordinator ready") > 0 })
-	founder.stop()
 	nodes := make(chan *node, 1)
+	founder, o := s.coordinator("c1", func(o *CoordinatorOptions) { o.reads, o.opened = peer.LogVersion-1, func(n *node) { nodes <- n } })
+	old := <-nodes
+	s.eventually("c1 has announced itself, so the cluster is not new", func() bool { return len(old.store.Jobs().Replicas) > 0 })
+	founder.stop()
 	o.reads = 0
-	o.opened = func(n *node) { nodes <- n }
 	s.start(serveWith(o))
 	first := <-nodes
 	second, o := s.coordinator("c2", previousFollower)

@@ -26,7 +26,7 @@ type Annotations struct {
 	Values []string `yaml:"values,omitempty"`
 	// Boxes says that the regions are boxes, and not outlines.
 	Boxes bool `yaml:"boxes,omitempty"`
-	// Missing, if set to empty, says that an image without a file or row has no regions. Without this key, such an
+	// Missing may be empty, which says that an image without a file or row has no regions. Without this key, such an
 	// image cannot be used.
 	Missing string `yaml:"missing,omitempty"`
 	// ByName compares the paths in a COCO file or a table by the file's name alone.

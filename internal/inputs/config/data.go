@@ -117,7 +117,7 @@ type Data struct {
 	// UnitArray names the numpy array, such as patient_id, that holds the unit of each training image.
 	UnitArray string `yaml:"unit_array,omitempty"`
 
-	// Copies, if set to once as init does, counts units with equal pixels as one, and leaves them all out if their
+	// Copies may be once, which init writes: units with equal pixels then count as one, and are all left out if their
 	// labels, regions or splits differ. Otherwise each copy is a unit with its own ε.
 	Copies string `yaml:"copies,omitempty"`
 

@@ -117,7 +117,7 @@ type Train struct {
 	// TimePower draws the diffusion time as a uniform number to this power: above 1, low noise is
 	// trained more.
 	TimePower float64 `yaml:"time_power"`
-	// PrototypeClusters, if above 1, makes an image's prototype the mean of similar images, as if its class had up to
+	// PrototypeClusters above 1 makes an image's prototype the mean of similar images, as if its class had up to
 	// this number of clusters. Otherwise it is the mean of any images of the class.
 	PrototypeClusters int `yaml:"prototype_clusters,omitempty"`
 	// Handwriting draws each image anew; nil: images are trained on as they are.

@@ -66,7 +66,9 @@ func GPUMemory(r *runplan.Plan) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return cuda.LeastMemory(list, cuda.Options{Precision: cuda.BFloat16, Lanes: choice.DefaultBatch})
+	// A network that no GPU takes may still run on the processor, so it only gets no figure.
+	bytes, _ := cuda.LeastMemory(list, cuda.Options{Precision: cuda.BFloat16, Lanes: choice.DefaultBatch})
+	return bytes, nil
 }
 
 // GarbagePercent is how far the program lets its heap grow beyond what is live, which is half of Go's default.
