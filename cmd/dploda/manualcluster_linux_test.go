@@ -158,7 +158,7 @@ func TestManualsCluster(t *testing.T) {
 	m.shell("m5", typed["m4"]).expect(1, "'dploda cluster invite' on another coordinator")
 	invited := m.shell("m2", "dploda cluster invite").expect(0)
 	s.running["m5"] = m.shell("m5", regexp.MustCompile(`DPLODA_TOKEN=.*`).FindString(invited))
-	job.expect(0, "survives the loss of any one machine", "on held-out units", " workers\n")
+	job.expect(0, "survives the loss of any one machine", "on held-out real images", " workers\n")
 	s.waitSlowly("a new worker, without the first machine", func() bool { return strings.Count(status(), " "+api.WorkerReady+" ") == 3 })
 	operate(exportLedger).expect(0)
 	operate(verify).expect(0, "verified")

@@ -235,7 +235,7 @@ func checkNoAccuracy(t *testing.T, out, stdout, stderr string) {
 	if want := "the data are private: no exact accuracy on real images is computed\n"; !strings.Contains(stderr, want) {
 		t.Errorf("not said: %s", want)
 	}
-	if want := "nothing was computed on real ones for this page"; !strings.Contains(page, want) {
+	if want := "nothing was measured on them for this page"; !strings.Contains(page, want) {
 		t.Errorf("the page does not say: %s", want)
 	}
 	if exists(out, "private", "compare.png") {

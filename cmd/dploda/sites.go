@@ -85,8 +85,8 @@ func (p *proposing) begin(cmd *cobra.Command) (err error) {
 		return terminal.Usage(errors.New("--relay must be a URL such as ws://HOST:PORT or ws://LOGIN@HOST:PORT, " +
 			"with the scheme ws, wss, nats or tls"))
 	case p.Nominal == 0:
-		return terminal.Usage(errors.New("say with --nominal-size about how many images this site has, or people if " +
-			"images are grouped, in a number that anybody may know"))
+		return terminal.Usage(errors.New("give this site's rough number of images with --nominal-size, or its number of people if " +
+			"images are grouped. That number will be public"))
 	}
 	if token := cmp.Or(p.token, os.Getenv(invitationVariable)); token != "" {
 		if p.invitation, err = lobby.ParseInvitation(token); err != nil {

@@ -49,8 +49,8 @@ func TryAdmit(trial *ledger.Machine, a ledger.Admit) (ledger.Admit, error) {
 			"from 'dploda init FOLDER --name %s --nominal-size N'", err, name)
 	}
 	if enough, ok := raise(trial, d, a); ok {
-		err = fmt.Errorf("%w; 'dploda domain revise %s --epsilon %g --reason TEXT' would make room for it, "+
-			"for everybody to see", err, a.Domain, enough)
+		err = fmt.Errorf("%w; 'dploda domain revise %s --epsilon %g --reason TEXT' would make room for it by raising the budget; "+
+			"later privacy statements show the raise and its reason", err, a.Domain, enough)
 	}
 	return a, err
 }

@@ -238,7 +238,7 @@ func (d *domain) affords(r *run) error {
 	}
 	if !d.charged {
 		if a.Declared > d.budget.EpsilonMicro {
-			return fmt.Errorf("%w: with it the runs declared in data domain %q could reach epsilon %s of %s; %s",
+			return fmt.Errorf("%w: together, the runs in data domain %q could reach epsilon %s of %s allowed; %s",
 				ErrBudget, a.Domain, micro(a.Declared), micro(d.budget.EpsilonMicro), d.remedy())
 		}
 		return nil

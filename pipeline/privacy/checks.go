@@ -13,24 +13,24 @@ type Checks struct {
 
 // proved says what passing each check that a config can overrule proves of the images.
 var proved = map[string]string{
-	"blank":        "fewer than half of the images are blank, and no class is blank nearly throughout",
-	"nominal_size": "there are at least a quarter of the nominal units",
-	"empty_class":  "each class and category has an image",
-	"unit_names":   "most classes, and most values of a label, hold more than one unit",
-	"grouping":     "declared units join some images, and none seems to hold strangers",
-	"people":       "no names, folders, tables or DICOM tags show one person in several units",
-	"copies":       "at most a few images are copies that count on their own",
-	"masks":        "few images look like masks, and any regions are plausible",
-	"scouts":       "few DICOM files are scouts or dose pages",
-	"delta":        "there are fewer than 1/δ units",
-	"noise":        "half of the classes are large enough for the noise",
+	"blank":        "fewer than half of the images are blank, and in no class are more than 90 % of the images one flat shade",
+	"nominal_size": "the true number of units is at least a quarter of the nominal number",
+	"empty_class":  "every declared class, and every category of mask or box, has an image",
+	"unit_names":   "most classes, and most values of each label, occur in more than one unit, so their names are unlikely to be people's names or ids",
+	"grouping":     "if the owner grouped the images into units, such as patients, then some unit has several images, and no unit seems to mix different people",
+	"people":       "no file name, folder, table or DICOM tag shows that one person appears in several units",
+	"copies":       "at most a few images are copies of another image and still count as separate images",
+	"masks":        "segmentation masks do not seem to be mixed in with the images, and any masks or boxes given as labels are plausible",
+	"scouts":       "few DICOM files are scout views (localisers) or dose report pages",
+	"delta":        "the true number of units is less than 1/δ",
+	"noise":        "at least half of the classes have enough units to be learned despite the noise",
 }
 
 // alwaysProved is the same for the checks that every run passes.
 var alwaysProved = map[string]string{
-	"files":    "each file could be used or was left out as configured, and no two units' files or rows conflict",
-	"capacity": "there are not far more units than the nominal number",
-	"overlap":  "no image belongs to another data domain, and no image or unit's name to another cohort",
+	"files":    "every file was either usable or left out as the config says, and the files or table rows of one unit do not conflict with those of another",
+	"capacity": "the true number of units is not far above the nominal number",
+	"overlap":  "no image is already under another data domain's budget, and no image or unit name (such as a patient id) belongs to another cohort, that is, to an earlier or later batch of units with its own budget",
 }
 
 // NewChecks returns the Checks of a run that enforced some of those that a config can overrule.
@@ -52,7 +52,7 @@ func (*Checks) Proves(name string) string { return proved[name] + alwaysProved[n
 // checksText is a section of PRIVACY.md.
 const checksText = `{{with .Checks}}## Checks passed, and outside ε
 
-The run began because the images passed these checks, which add no noise. **ε does not cover the facts that this reveals:**
+The run could begin only because the images passed the checks below, which add no noise. **ε does not cover the facts that this reveals:**
 
 {{range .Passed}}- {{.}}: {{$.Checks.Proves .}}
 {{end}}{{with .NotEnforced}}

@@ -166,7 +166,7 @@ func (f *Domain) Rows(t *terminal.Table) {
 		t.Row("domain", "%s, of one run in test mode", f.Domain)
 		return
 	}
-	t.Row("domain", "%s: ε %g at δ %g for one %s, %s", f.Domain, *f.Epsilon, f.Delta, f.Unit, f.Adjacency)
+	t.Row("domain", "%s: ε %g at δ %g for one %s, %s adjacency", f.Domain, *f.Epsilon, f.Delta, f.Unit, f.Adjacency)
 	for _, r := range f.Revisions {
 		t.Row("  revised", "to ε %g: %s", r.Epsilon, r.Reason)
 	}
@@ -188,8 +188,10 @@ func (f *Domain) Rows(t *terminal.Table) {
 	case f.Public:
 	case f.Versions > 1:
 		t.Row("  data", "recorded with each run; whether the images changed between them is private, and not in the ledger")
+	case f.Versions == 0:
+		t.Row("  data", "no images recorded yet: the first run records them")
 	default:
-		t.Row("  data", "%s", terminal.Count(f.Versions, "version"))
+		t.Row("  data", "%s of the images recorded", terminal.Count(f.Versions, "version"))
 	}
 	for _, r := range f.Runs {
 		t.Row("  run", "%s, %s, %s", r.Run, r.Status, terminal.Count(r.Charges, "charge"))

@@ -52,7 +52,7 @@ have been chosen by looking at the images and their labels. They have no noise, 
 {{end}}{{with .CropMargins}}    cut off:    {{.}} (percent)
 {{end}}{{with .Resize}}    scaled to:  {{index . 0}}x{{index . 1}}
 {{end}}{{with .Crop}}    cropped to: {{index . 0}}x{{index . 1}}
-{{end}}{{with .Cohort}}    cohort:     {{.}} of the data domain
+{{end}}{{with .Cohort}}    cohort:     {{.}} of the data domain (units added later can form a new cohort, with its own budget)
 {{end}}
 {{if .RegionKinds}}Of the regions only the kinds' names are public. Which images have them, where and in what shape is as private as the pixels.
 

@@ -33,12 +33,12 @@ func ShowDomain(view ledger.View, d ledger.DomainView) (*Domain, error) {
 func (l *Left) String() string {
 	switch epsilon := math.Floor(100*l.Fits) / 100; {
 	case l.Fraction == 1:
-		return fmt.Sprintf("all: a run may take ε %g", l.Epsilon)
+		return fmt.Sprintf("the whole budget: a run may take ε %g", l.Epsilon)
 	case epsilon == 0:
 		return "nothing"
 	case l.Epsilon > 1.1*l.Fits:
-		return fmt.Sprintf("a run of about ε %g, or more with the earlier runs' batches and noise", epsilon)
+		return fmt.Sprintf("enough for a run of about ε %g, or more with the earlier runs' batches and noise", epsilon)
 	default:
-		return fmt.Sprintf("a run of about ε %g", epsilon)
+		return fmt.Sprintf("enough for a run of about ε %g", epsilon)
 	}
 }

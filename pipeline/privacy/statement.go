@@ -148,18 +148,18 @@ func (p StatementPhase) Restoration() string {
 func (p StatementPhase) SideCoordinates() string {
 	var what, deltas []string
 	if p.LossDeltaGrid > 0 {
-		what = append(what, fmt.Sprintf("its mean loss (each counts up to %g)", p.LossBound))
+		what = append(what, fmt.Sprintf("its mean loss (each unit's loss is capped at %g)", p.LossBound))
 		deltas = append(deltas, fmt.Sprintf(" + %d²", p.LossDeltaGrid))
 	}
 	if p.ClipDeltaGrid > 0 {
-		what = append(what, "its share of clipped gradients")
+		what = append(what, "the fraction of gradients that were clipped")
 		deltas = append(deltas, fmt.Sprintf(" + %d²", p.ClipDeltaGrid))
 	}
 	if what == nil {
 		return ""
 	}
 	cost := float64(p.DeltaGrid)/float64(p.GradientDeltaGrid) - 1
-	return fmt.Sprintf("each step also releases %s: Δ² = %d²%s, %.2g %% more noise than the gradient alone needs",
+	return fmt.Sprintf("each step also releases %s, with noise. The bound Δ covers the gradient and these figures together: Δ² = %d²%s. That takes %.2g %% more noise than the gradient alone needs",
 		strings.Join(what, " and "), p.GradientDeltaGrid, strings.Join(deltas, ""), 100*cost)
 }
 
@@ -169,35 +169,39 @@ func (s *Statement) JSON() ([]byte, error) { return jsonfile.Encode(s) }
 // What a statement says of every run of this version.
 var (
 	otherUses = []string{
-		"keyed hashes of the images (HMAC-SHA256), kept by the site to recognise them in later runs, not in this folder",
+		"keyed hashes of the images (HMAC-SHA256), which the owner's site keeps to recognise the images in later runs; the hashes are not in this folder",
 		"no exact accuracy, picture or count of the private images was computed for this folder",
 	}
 	otherUsesScored = []string{
 		otherUses[0],
-		"all accuracies, recalls and class sizes of real images in the report are made of the noisy counts of the phase " + domain.PhaseScore,
+		"all accuracies, recalls and class sizes of real images in the report are computed from the noisy counts of the phase " + domain.PhaseScore + ", which tests a classifier on held-out images",
 	}
 	otherUsesPublic = []string{
 		"keyed hashes of the images (HMAC-SHA256), kept in the run's private folder",
 		"exact accuracies in report.json, on the images declared public: not covered by this statement",
 	}
 	threatModel = []string{
-		"holds against whoever reads this folder, whatever else they know, other images of the data set included",
-		"the workers and the coordinator that computed it are trusted, and so are the disks they kept the ledger on",
+		"holds against anyone who reads this folder, whatever else they know, even the other images of the data set",
+		"assumes that the workers and the coordinator that made this folder are trusted, and so are the disks that held the ledger",
 		secretDestroyed,
-		"covers the spending that this ledger recorded; not other ledgers, copies or uses of the same images",
+		"covers only the spending that this ledger recorded, not other ledgers, other copies of the images, or other uses of the images",
 		"does not cover look-alikes: the ledger recognises images by equal pixels alone, so a scaled, cropped or re-encoded copy, or another image of the same person, can be given a second budget",
 		"does not cover the settings, such as classes, labels, colour, size and window, which the owner declared public",
-		"compares data sets by their manifests, the owner's private list of each file's exact path, class, unit and split, with a digest of the pixels, labels and regions that are read of it ('dploda inspect data --list'): neighbours differ by the lines of one unit, whether its labels and regions lie in files of its own or in a table or COCO file that units share; it does not cover how a manifest file was made from tables and archives",
-		"does not cover the fact that the images passed the input checks: a run that fails one does not begin, so a finished run proves that none did",
-		"does not cover timing: who watched the machines work saw how long steps took",
+		"compares data sets by their manifests. A manifest is the owner's private list of the files ('dploda inspect data --list' prints it). " +
+			"Each line gives one file's exact path, class, unit and split, and a hash of the pixels, labels and regions that dploda reads for that file. " +
+			"Two data sets are neighbours if their manifests differ only in the lines of one unit. " +
+			"That unit's labels and regions may be stored in separate files, or in a table or COCO file shared with other units. " +
+			"The guarantee does not cover how a manifest file was made from tables and archives",
+		"does not cover the fact that the images passed the input checks: a run does not begin if a check fails, so a finished run reveals that no check failed",
+		"does not cover timing: anyone who watched the machines during the run could see how long each step took",
 	}
 )
 
 // What a statement says of the run's sampling secret: of a restored run there were several.
 const (
-	secretDestroyed = "holds while the run's sampling secret, destroyed at the end of the run, was not copied before"
-	secretLeft      = "holds while nobody has the run's sampling secrets: the last one was destroyed at the end of the run, " +
-		"that of the steps before a restore lies in the state folder that was lost until its owner destroys it"
+	secretDestroyed = "holds provided that nobody copied the run's sampling secret, the key that decides which units each step reads; the secret was destroyed at the end of the run"
+	secretLeft      = "holds provided that nobody has the run's sampling secrets, the keys that decide which units each step reads. The last secret was destroyed at the end of the run. " +
+		"The secret of the steps before a restore stays in the state folder that was lost, until that folder's owner destroys it"
 )
 
 // KindSeparator stands between kinds in the ledger; no kind's name has it.
@@ -255,8 +259,8 @@ func NewStatement(view ledger.View, id ledger.RunID) (*Statement, error) {
 
 // OfShare says that the run trained on a share of the units.
 func (s *Statement) OfShare(share float64) {
-	s.OtherUses = append(slices.Clone(s.OtherUses), fmt.Sprintf("a coin for each unit, from its own images alone, chose it for training with probability %g: "+
-		"the nominal number is that share's, and ε holds for a unit that is known to be chosen", share))
+	s.OtherUses = append(slices.Clone(s.OtherUses), fmt.Sprintf("each unit was chosen for training with probability %g, by a hash of that unit's own images alone. "+
+		"The nominal number refers to the chosen units, and ε holds even for a unit that is known to be chosen", share))
 }
 
 // Describe adds what a phase leaves in the folder, unless that is "", and what the promise assumes

@@ -65,7 +65,7 @@ func TestStatement(t *testing.T) {
 	for _, want := range []string{
 		"unit of protection is one image", "ε = 8.2000", "δ = 2.5e-06", "ε = 7.5000", "add-remove", "sha256 cafe, trained on drawings", "12 entries, head feed", "none: the run began",
 		"| prototypes | Gaussian, exact on an integer grid | 1 | 20 |", "2 / 2 + 1", "| finetune |", "5 / 4 + 3", "people: ε 8.2 at δ 2.5e-06 for one image, add-remove, 1 run in this ledger, which may reach ε 8.2001 together", "| revised | to ε 8.2: a second hospital |",
-		"together they stay within its ε = 8.2",
+		"All these runs together stay within its ε = 8.2",
 	} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("PRIVACY.md lacks %q:\n%s", want, text)
@@ -166,7 +166,7 @@ func TestStatementOfARestoredRun(t *testing.T) {
 			t.Fatal(err)
 		}
 		text, err := s.Markdown()
-		if err != nil || strings.Contains(string(text), "sampling secret, destroyed at the end of the run") == restored || strings.Contains(string(text), "lies in the state folder that was lost") != restored {
+		if err != nil || strings.Contains(string(text), "; the secret was destroyed at the end of the run") == restored || strings.Contains(string(text), "stays in the state folder that was lost") != restored {
 			t.Errorf("restored %v: %v\n%s", restored, err, text)
 		}
 	}
@@ -191,7 +191,7 @@ func TestStatementClaimsNoMoreThanHolds(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if strings.Contains(string(text), "those figures are not covered") != public || strings.Contains(string(text), "same data domain: together they stay within") == public {
+		if strings.Contains(string(text), "those figures are not covered") != public || strings.Contains(string(text), "All these runs together stay within") == public {
 			t.Errorf("data declared public %v:\n%s", public, text)
 		}
 	}

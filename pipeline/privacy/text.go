@@ -30,27 +30,37 @@ var markdown = template.Must(template.New("PRIVACY.md").Funcs(template.FuncMap{"
 	`# Privacy statement
 
 {{if eq .Unit "image"}}**The unit of protection is one image.** A person with m images in the data is
-protected correspondingly less: at most m·ε, with a larger δ.
+protected correspondingly less: for that person the bound is m·ε, with a larger δ.
 {{else}}**The unit of protection is all images of one unit**, however many they are.
 {{with .UnitRule}}A unit is {{.}}.
 {{end}}A person with several units in the data is protected correspondingly less.
 {{end}}
 This run is (ε, δ)-differentially private with **ε = {{up .EpsilonGranted}}** at
-**δ = {{printf "%g" .Delta}}** (this is the *granted* ε, which covers every planned step and the spare
-steps for crashes; the run's budget was {{printf "%g" .EpsilonBudget}}{{if gt .EpsilonGranted .EpsilonBudget}}, **which charges counted after a restore exceed**{{end}}).
-The steps that the run actually took amount to ε = {{up .EpsilonSpent}}, according to its ledger.
+**δ = {{printf "%g" .Delta}}**. This figure, called the *granted* ε, covers every planned step and a few spare
+steps that replace any lost in a crash. The run's budget was {{printf "%g" .EpsilonBudget}}{{if gt .EpsilonGranted .EpsilonBudget}}, **which charges counted after a restore exceed**: the
+cluster was restored from a checkpoint, and every step that its lost records could have held was counted{{end}}.
+The steps that the run actually took amount to ε = {{up .EpsilonSpent}}, according to the *ledger*, dploda's record of
+every step that spent privacy budget.
 
 In words: {{.InWords}}
 {{if .Membership}}
-These probabilities are for this run alone, and are computed for all granted steps.
+These probabilities are for this run alone, and are computed for all planned and spare steps.
 By the definition of (ε, δ), {{.Definition}}
 {{end}}
+Terms used below:
+
+- A *unit* is what the guarantee protects: here, {{if eq .Unit "image"}}one image{{else}}a set of images that belong together, such as one patient's{{end}}.
+- The *nominal number* is the rough number of units that the owner of the images declared publicly.
+- A *data domain* is a named set of images with one privacy budget, which all runs on those images share.
+- A *phase* is a part of the run that reads the private images, such as the training of one model.
+- The *workers* are the processes that read the images. The *coordinator* adds the noise and keeps the ledger.
+
 | detail | value |
 |---|---|
 | adjacency | {{.Adjacency}} |
 | unit | {{.Unit}} |
-| accountant | {{.Accountant}} |
-| cross-check by Rényi DP | ε ≤ {{up .RDPEpsilonGranted}} granted, {{up .RDPEpsilonSpent}} spent |
+| accountant (how ε was computed) | {{.Accountant}} |
+| cross-check by Rényi DP | ε ≤ {{up .RDPEpsilonGranted}} granted, {{up .RDPEpsilonSpent}} spent (a second method, whose bound is usually looser) |
 | nominal number of units | {{with .DeclaredSize}}{{.}} declared, and {{end}}{{.NominalSize}} in training (public; the true number is not used) |
 | base model{{if not .EarlierAdapters}}, public{{end}} | sha256 {{.Base.SHA256}}{{with .Base.PublicData}}, trained on {{.}}{{end}} |
 {{with .Base.Autoencoder}}| autoencoder, public | sha256 {{.SHA256}}, trained on {{.PublicData}}; not changed by the run. The promise holds only if it has not learned from the private images |
@@ -70,16 +80,17 @@ By the definition of (ε, δ), {{.Definition}}
 {{end}}{{range $phase := .Mechanisms}}{{with $phase.SideCoordinates}}
 In {{$phase.Phase}}, {{.}}.
 {{end}}{{if $phase.Parallel}}
-The phase {{$phase.Phase}} is composed in parallel. It reads only units that no other phase reads, and a unit's
-part follows from that unit alone. So one unit more or less changes the input of this phase or of the others, never
-of both, and ε is the larger of their two costs.
+The phase {{$phase.Phase}} is composed in parallel: it reads only held-out units, which no other phase reads. Whether a unit
+is held out depends on that unit alone. Adding or removing one unit therefore changes the input of {{$phase.Phase}} or the input of
+the other phases, never both. So the run's ε is the larger of two figures: the ε of {{$phase.Phase}}, and the ε of the other phases together.
 {{end}}{{with $phase.Restoration}}
 In {{$phase.Phase}}, {{.}}.
 {{end}}{{end}}
 In each step, every sampled {{.Protected}} contributes a vector of integers whose norm is at most Δ.
 The vectors are added up exactly, and the coordinator adds Gaussian noise of standard deviation σ,
-rounded to integers. The ledger records a charge for the step before the noised sum leaves the
-coordinator's memory. The reserve is the number of spare steps for crashes.
+rounded to integers. The column "σ / Δ on the grid" gives these two integers, and "coordinates" is the length of the vector.
+A step is *charged*, that is, recorded in the ledger, before its noised sum leaves the
+coordinator's memory. The *reserve* is the number of spare steps for crashes.
 {{with .Kinds}}
 Workers with {{len .}} kinds of device could take part ({{range $i, $k := .}}{{if $i}}, {{end}}{{$k}}{{end}}), which round
 differently. Each step was computed on one kind, or each contribution was assigned to a kind
@@ -105,12 +116,12 @@ The guarantee has this scope and these limits:
 {{if .Domain.Public}}The images are declared public: other runs on the same images keep budgets of
 their own, and what they spent adds to this run's.
 {{else if .Domain.Overdrawn}}The data domain is **overdrawn**: a cluster was restored from a checkpoint, and the
-charges that may have been lost with its ledger are more than its budget allowed. What
-all of its runs spent together is in 'dploda domain show {{.Domain.Domain}}'.
-{{else}}Other runs that this ledger admits on the same images, trials of settings among them, are charged to the
-same data domain: together they stay within its ε = {{printf "%g" .Domain.Limit}} at δ = {{printf "%g" .Domain.Delta}}, under any
-name. Whatever another ledger has spent on these images adds to that. If the budget was
-raised since, a newer export of the ledger says so.
+steps that its lost ledger may have recorded cost more than the domain's budget allowed. The total that
+the domain's runs spent is in 'dploda domain show {{.Domain.Domain}}'.
+{{else}}Every other run that this ledger allows on the same images is charged to the same data domain, even a trial
+of settings or a run under another name. All these runs together stay within its ε = {{printf "%g" .Domain.Limit}} at δ = {{printf "%g" .Domain.Delta}}.
+Any ε that another ledger has spent on these images comes on top. If the owner has raised the budget
+since this statement was written, a newer export of the ledger shows that.
 {{end}}{{if .DataPublic}}
 The accuracies in report.json were measured exactly, on real images{{if not .Direct}} and with classifiers trained on real images{{end}}:
 those figures are not covered.

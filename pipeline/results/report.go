@@ -280,7 +280,7 @@ func (r *Report) summariseScore(line func(label, format string, args ...any)) {
 	if s == nil {
 		return
 	}
-	line("on held-out units", "%s", s.Sentence())
+	line("on held-out real images", "%s", s.Sentence())
 	if s.Balanced() {
 		line("", "%s", s.AccuracySentence())
 	}

@@ -20,7 +20,7 @@ func (p *guide) Forecast() phase.Forecast {
 }
 
 func (p *guide) summarised(f phase.Forecast) phase.Forecast {
-	f.Summary = fmt.Sprintf("guide: ε %.3g by itself at ε %g; %s and a classifier, which steer the images", p.Epsilon, p.run.Spec.Privacy.Epsilon, p.settings.statistics())
+	f.Summary = fmt.Sprintf("guide: ε %.3g by itself, in a run of ε %g; learns %s and a classifier, which steer each synthetic image toward its class", p.Epsilon, p.run.Spec.Privacy.Epsilon, p.settings.statistics())
 	f.Details, f.ClassSignal = map[string]float64{"epsilon": p.Epsilon, "noise_multiplier": p.Mechanisms[0].NoiseMultiplier()}, p.run.ClassSignal(p.Mechanisms[0])
 	return f
 }

@@ -78,7 +78,7 @@ func newGuide(r *phase.Run) *guide {
 	}
 	p.Info = phase.Info{
 		Name: name, Cheaper: "lower guide.share", File: File, Dispensable: true,
-		Releases: File + " holds each class's noised count, noised means of the private images' texture statistics and edge maps, and a classifier fitted to noised sums; these steer the drawn images",
+		Releases: File + " holds each class's noised count, noised means of the private images' texture statistics and edge maps, and a classifier fitted to noised sums; these steer each synthetic image toward its class",
 	}
 	p.mentionBlocks()
 	if len(r.Attributes) > 0 {

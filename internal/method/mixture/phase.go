@@ -94,8 +94,8 @@ func calibrate(r *phase.Run, epsilon, signal float64) (phase.Phase, error) {
 	m, err := r.Subsampled(name, epsilon, len(s.schedule()), batch, func(float64) int { return s.dim() })
 	p.Info = phase.Info{
 		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower mixture.share", File: File,
-		Releases: File + " holds noised means, by component and by class, and noised covariances of the private images' " + s.subject() +
-			", and each component's noised share of each class; drawn images start from these",
+		Releases: File + " holds a Gaussian mixture of the private images' " + s.subject() +
+			": noised means for each component and each class, noised covariances, and each component's noised share of each class. Each synthetic image starts from a sample of this mixture",
 	}
 	if s.Findings {
 		p.Releases += ". It also holds the noised mean appearance and place of each class's most telling region"
@@ -126,7 +126,7 @@ func (f *fit) Starts() (draw func(class, ordinal int, random *draws.Stream) []fl
 }
 
 func (p *mixturePhase) Report(_ context.Context, o *phase.Outcome) (section.Section, error) {
-	summary := "Each image starts from a sample of " + p.spec.String() + "."
+	summary := "Each synthetic image starts as a random draw from a model that was fitted to the private images with differential privacy. That model is " + p.spec.String() + "."
 	return o.Summarise(summary), nil
 }
 
@@ -147,7 +147,7 @@ func (p *mixturePhase) Forecast() phase.Forecast {
 		}
 	}
 	return phase.Forecast{
-		Summary: fmt.Sprintf("mixture: ε %.3g by itself at ε %g; %v", p.Epsilon, p.run.Spec.Privacy.Epsilon, p.spec),
+		Summary: fmt.Sprintf("mixture: ε %.3g by itself, in a run of ε %g; learns where each synthetic image starts: %v", p.Epsilon, p.run.Spec.Privacy.Epsilon, p.spec),
 		Details: struct {
 			spec
 			Epsilon float64 `json:"epsilon"`

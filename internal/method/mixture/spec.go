@@ -95,7 +95,7 @@ func (s spec) onDevice() int {
 }
 
 func (s spec) String() string {
-	return fmt.Sprintf("a mixture of %s over %s, which all classes share", terminal.Count(s.Components, "Gaussian"), s.subject())
+	return fmt.Sprintf("a mixture of %s over %s, shared by all classes", terminal.Count(s.Components, "Gaussian"), s.subject())
 }
 
 func (s spec) subject() string {

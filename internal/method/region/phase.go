@@ -99,7 +99,7 @@ func (p *regionPhase) Forecast() phase.Forecast {
 		work.PerSample = 2 * steps
 	}
 	return phase.Forecast{
-		Summary: fmt.Sprintf("regions: ε %.3g by itself at ε %g; the number, place, shape and look of the %s", p.Epsilon, p.run.Spec.Privacy.Epsilon, p.subject()),
+		Summary: fmt.Sprintf("regions: ε %.3g by itself, in a run of ε %g; learns the number, place, shape and look of the %s", p.Epsilon, p.run.Spec.Privacy.Epsilon, p.subject()),
 		Details: map[string]float64{"epsilon": p.Epsilon, "noise_multiplier": m.NoiseMultiplier()},
 		Thinned: 1 - float64(p.fraction*p.fraction), CacheBytes: p.run.CacheSize(model.entryBytes()) + p.run.CacheSize(objectBytes), Work: []phase.Work{work},
 	}

@@ -83,7 +83,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 			p.Releases += ". An image that is among both the training and the test images counts as two"
 		}
 	} else {
-		p.HoldOut, p.Releases = c.HeldOut, "a coin for each unit, from its own images alone, held it out of training for the score or not"
+		p.HoldOut, p.Releases = c.HeldOut, "a hash of each unit's own images alone decided whether that unit was held out of training to test the classifier"
 	}
 	if r.Spec.SharesScore() {
 		p.Releases += ". The score's counts were added to those of the other sites, and only their total was released"
@@ -104,9 +104,9 @@ func (p *score) Task(m plan.Mechanism, w *phase.Worker) (phase.Task, error) {
 
 func (p *score) Forecast() (f phase.Forecast) {
 	if p.Mechanisms[0].Parallel {
-		f.Summary = "score: in parallel, on units of its own; it has nearly all of each ε below in the place of score.epsilon, and takes none from the other phases"
+		f.Summary = "score: in parallel with training: this accuracy test reads only held-out data, so it can use nearly the run's whole ε and takes none from the other phases (score.epsilon is not used)"
 	} else if p.run.Spec.Score.Parallel {
-		f.Notes = []string{"despite score.parallel the score is composed in sequence, at score.epsilon, because " + p.run.Spec.ParallelObstacle()}
+		f.Notes = []string{"despite score.parallel the score is composed in sequence, so it takes score.epsilon out of the run's budget, because " + p.run.Spec.ParallelObstacle()}
 	}
 	if p.run.Spec.SharesScore() {
 		f.Notes = append(f.Notes, "the score is one count over all sites, so each waits for the others' images and classifiers")
@@ -131,7 +131,7 @@ func (p *score) classNote() string {
 		return fmt.Sprintf("the score is measured on the folder's test images, where a class needs about %.0f %s for its recall to be measured", noise.ByClass.MinUnits(), p.run.Counted())
 	}
 	points := 100 * noise.Noise / float64(n)
-	text := fmt.Sprintf("the noise of the count on %s held-out %s moves an accuracy by up to %.2g points (one standard deviation), and a class needs about %.0f of them for its recall to be measured",
+	text := fmt.Sprintf("accuracy will be measured on about %s held-out %s; privacy noise moves the result by up to %.2g points (one standard deviation), and a class needs about %.0f held-out %[2]s for its recall to be measured",
 		terminal.Grouped(n), p.run.Counted(), points, noise.ByClass.MinUnits())
 	if points > maxNoise {
 		text = "WARNING: " + text + ": raise score.held_out"

@@ -95,7 +95,7 @@ func WithError(share, deviation float64, interval *Interval) string {
 // Sentence states the recall in a few words.
 func (c NoisyRecall) Sentence() string {
 	if c.Recall == nil {
-		return "too few units for the noise"
+		return "too few units to measure through the noise"
 	}
 	return WithError(*c.Recall, c.Error, c.Interval)
 }
@@ -112,7 +112,7 @@ func (s *Score) Sentence() string {
 	if c.Measured < len(c.Classes) {
 		over = fmt.Sprintf(", over only %d of %d classes", c.Measured, len(c.Classes))
 	}
-	return fmt.Sprintf("balanced accuracy %s %s%s; a constant answer gives %.3g %%",
+	return fmt.Sprintf("balanced accuracy %s %s%s; always answering the same class gives %.3g %%",
 		WithError(*c.BalancedAccuracy, c.Error, c.Interval), s.source(), over, 100/float64(c.Measured))
 }
 
@@ -134,7 +134,7 @@ func (s *Score) AccuracySentence() string {
 		return text + "; " + majoritySentence(c.Majority, *c.MajorityAccuracy)
 	}
 	if s.Chance > 0 {
-		text += fmt.Sprintf("; a constant answer gives %.3g %% if the classes are equally large, and more otherwise", 100*s.Chance)
+		text += fmt.Sprintf("; always answering the same class gives %.3g %% if the classes are equally large, and more otherwise", 100*s.Chance)
 	}
 	return text
 }

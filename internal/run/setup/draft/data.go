@@ -223,7 +223,7 @@ func (d *Draft) Owner() string {
 		whose = ", for the owner of the images alone (these counts are private, and are not in the config)"
 	}
 	fmt.Fprintf(&b, "%s%s:\n", f.Folder, whose)
-	fmt.Fprintf(&b, "  kind %s, %s %s, %s held out\n", f.Kind, terminal.Count(f.Images, "image"), f.Labelling(), terminal.Grouped(f.TestImages))
+	fmt.Fprintf(&b, "  stored as kind %s: %s %s, %s held out in a test split\n", f.Kind, terminal.Count(f.Images, "image"), f.Labelling(), terminal.Grouped(f.TestImages))
 	for _, line := range f.Lines() {
 		fmt.Fprintf(&b, "  read as: %s\n", line)
 	}

@@ -161,7 +161,7 @@ func (o Options) check() error {
 	}
 	if o.Nominal == 0 && !o.Public {
 		// A count would tell, however it is rounded, of the one image that changes it.
-		return errors.New("say with --nominal-size about how many images there are, in a number that anybody may know, such as 5000: it will be public, so it is not counted; or declare the images --public")
+		return errors.New("give the rough number of images with --nominal-size, such as --nominal-size 5000. That number will be public, so dploda does not count the images for you. If anybody may see the images, declare them --public instead")
 	}
 	if !slices.Contains([]string{"", dataset.Grey, dataset.RGB}, o.Channels) {
 		return fmt.Errorf("--channels must be grey or rgb, not %q", o.Channels)

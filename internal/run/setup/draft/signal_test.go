@@ -37,7 +37,7 @@ func TestInitWritesWhatARunAcceptsOrSaysHowManyUnitsWould(t *testing.T) {
 	noise.Least, err = forecast.MinNoise(r)
 	must(t, err)
 	_, advice := forecast.Judge(r, noise)
-	needed := regexp.MustCompile(`it takes about ([\d,]+)`).FindStringSubmatch(advice)
+	needed := regexp.MustCompile(`you need about ([\d,]+)`).FindStringSubmatch(advice)
 	if !forecast.RefusedForNoise(r) || needed == nil {
 		t.Fatalf("of 60 images it says: %s", advice)
 	}

@@ -199,7 +199,7 @@ func (d *Draft) next(path, verdict string, register bool, run string) string {
 	if !d.Spec.HasBase() {
 		model, images = "a direct classifier", "its images"
 	}
-	fmt.Fprintf(&b, "wrote %s: %s, nominal %s\n", path, model, (&phase.Run{Spec: d.Spec}).Units(d.Spec.Data.NominalSize))
+	fmt.Fprintf(&b, "wrote %s: %s, nominal %s (the number that you declared)\n", path, model, (&phase.Run{Spec: d.Spec}).Units(d.Spec.Data.NominalSize))
 	if i := d.Image; i[0] > 0 {
 		fmt.Fprintf(&b, "%s will be %s, %dx%d (height x width)\n", images, map[int]string{1: "grey", 3: "in colour"}[i[0]], i[1], i[2])
 	}
@@ -207,9 +207,9 @@ func (d *Draft) next(path, verdict string, register bool, run string) string {
 	if d.Hint != "" {
 		fmt.Fprintln(&b, d.Hint)
 	}
-	b.WriteString("\nRead it, then:\n\n")
+	b.WriteString("\nRead the config, then:\n\n")
 	if register && !d.Spec.Data.Public {
-		fmt.Fprintf(&b, "  %s    # once: sets the budget of all runs on these images; this run takes all of it\n", admission.Registration(d.Spec))
+		fmt.Fprintf(&b, "  %s    # once: sets the budget of all runs on these images; this run takes the whole budget\n", admission.Registration(d.Spec))
 	}
 	quoted := terminal.Quote(path)
 	fmt.Fprintf(&b, "  dploda plan %s    # forecasts noise, time and memory, and spends nothing\n", quoted)

@@ -123,7 +123,7 @@ func New(ctx context.Context, spec *config.RunSpec, o Options) (*Forecast, error
 			return nil, err
 		}
 		f.Division = shares
-		f.summaries += fmt.Sprintf("the budget at ε %g, as μ²: %s\n", spec.Privacy.Epsilon, DivisionText(shares))
+		f.summaries += fmt.Sprintf("how the budget of ε %g is divided (as shares of μ² in Gaussian DP, since the phases' ε do not simply add up): %s\n", spec.Privacy.Epsilon, DivisionText(shares))
 		if spec.Sites != nil {
 			if f.Sites, err = agreement.OfPlan(held); err != nil {
 				return nil, err
@@ -219,7 +219,7 @@ func (f *Forecast) row(r *runplan.Plan, o Options) (Row, error) {
 		return row, err
 	}
 	if preview != nil && preview.Admitted && RefusedForNoise(r) {
-		preview.Verdict = "the budget would do, but this run would be refused for its noise"
+		preview.Verdict = "enough budget is left, but this run would be refused for its noise, which exceeds the signal"
 	}
 	if preview != nil {
 		row.Domain = fmt.Sprintf("data domain %s: %s", preview.Name, preview.Verdict)

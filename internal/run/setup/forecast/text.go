@@ -26,17 +26,17 @@ func (f *Forecast) impossible(epsilon float64, err error) Row {
 func (f *Forecast) note(r *runplan.Plan, o Options) {
 	say := func(format string, args ...any) { f.Notes = append(f.Notes, fmt.Sprintf(format, args...)) }
 	if perClass := f.Nominal / len(r.Classes); perClass < MinPerClass && !f.Direct {
-		say("%d classes of about %d %s each: few for images of each class to look right; join classes if you can", len(r.Classes), perClass, f.counted())
+		say("%d classes of about %d %s each: that is few for the synthetic images of each class to look right; merge classes if you can", len(r.Classes), perClass, f.counted())
 	}
 	if f.Rates != nil && f.Rates.Busy < 0.85 {
 		say("other programs took %.0f %% of the processors while this machine was measured; without them the run would take about %s here", 100*(1-f.Rates.Busy), FormatHours(f.Alone.Total))
 	}
 	if f.cluster != nil {
 		c := o.Cluster
-		text := fmt.Sprintf("the time on %s is an estimate: each thread is taken to be as fast as one of the %d measured here beside one another, without other programs; a thread takes groups of %d",
+		text := fmt.Sprintf("the time on %s is an estimate: each thread is assumed to be as fast as one of the %d that were measured together here, without other programs; a thread computes %d examples at a time",
 			c, f.Rates.FinetuneThreads, r.MicroBatch())
 		if c.Machines > 1 {
-			text += fmt.Sprintf("; the network is taken to be 1 Gbit/s, for %s a step and machine; one machine samples and evaluates", terminal.Bytes(8*int64(f.Trained)))
+			text += fmt.Sprintf("; the network is assumed to carry 1 Gbit/s, and %s for each step and machine; one machine samples and evaluates", terminal.Bytes(8*int64(f.Trained)))
 		}
 		say("%s", text)
 	}
@@ -59,7 +59,7 @@ func (f *Forecast) Text() string {
 	if f.Direct {
 		what = "a direct classifier"
 	}
-	fmt.Fprintf(&b, "%s: %s, %s trained parameters; nominal %s, batch %d of %s; δ %g, %s\n",
+	fmt.Fprintf(&b, "%s: %s, %s trained parameters; nominal %s in training, batch %d, %s of each image; δ %g, %s adjacency\n",
 		f.Name, what, terminal.Grouped(f.Trained), f.units(f.Nominal), f.Batch, terminal.Count(f.Copies, "copy"), f.Delta, f.Adjacency)
 	if f.Latents != nil {
 		b.WriteString(f.Latents.Text(f.Unit) + "\n")
@@ -126,6 +126,11 @@ func (f *Forecast) table(b *strings.Builder) {
 		rows = append(rows, f.cells(r, len(head)+1))
 	}
 	writeTable(b, rows)
+	b.WriteString("The table describes DP-SGD: σ is the noise multiplier, and q the sampling rate. noise/signal is the norm of one step's noise over that of the largest possible gradient sum.\n" +
+		"The next three columns give that ratio after momentum, averaged over all steps, and at the best batch size and number of steps.\n")
+	if f.HeldSigma > 0 {
+		fmt.Fprintf(b, "The column after those says how many steps each ε would allow if σ stayed at your config's %.3g.\n", f.HeldSigma)
+	}
 }
 
 func (f *Forecast) cells(r Row, n int) []string {
@@ -167,7 +172,7 @@ func writeTable(b *strings.Builder, rows [][]string) {
 func (f *Forecast) timing(b *strings.Builder) {
 	r := f.Rates
 	if r == nil {
-		b.WriteString("\nnot measured: no hours\n")
+		b.WriteString("\nthis machine's speed was not measured, so no time is forecast\n")
 		return
 	}
 	if f.Direct { // its time is in the table
@@ -175,13 +180,13 @@ func (f *Forecast) timing(b *strings.Builder) {
 			r.Seconds, r.Device, terminal.Rate(r.Finetune), f.counted(), terminal.Count(r.FinetuneThreads, "thread"))
 		return
 	}
-	fmt.Fprintf(b, "\nmeasured in %.0f s on random images (%s): fine-tuning %s %s a second on %s, sampling %s on %d",
-		r.Seconds, r.Device, terminal.Rate(r.Finetune), f.counted(), terminal.Count(r.FinetuneThreads, "thread"), terminal.Rate(r.Sample), r.Cores)
+	fmt.Fprintf(b, "\nmeasured in %.0f s on random images (%s): fine-tuning %s %s a second on %s, sampling %s images a second on %s",
+		r.Seconds, r.Device, terminal.Rate(r.Finetune), f.counted(), terminal.Count(r.FinetuneThreads, "thread"), terminal.Rate(r.Sample), terminal.Count(r.Cores, "core"))
 	if f.Latents != nil {
-		fmt.Fprintf(b, ", encoding %s, decoding %s", terminal.Rate(r.Encode), terminal.Rate(r.Decode))
+		fmt.Fprintf(b, ", encoding %s and decoding %s images a second", terminal.Rate(r.Encode), terminal.Rate(r.Decode))
 	}
 	for _, network := range slices.Sorted(maps.Keys(r.Classifiers)) {
-		fmt.Fprintf(b, ", classifier %s %s", network, terminal.Rate(r.Classifiers[network]))
+		fmt.Fprintf(b, ", training the classifier %s %s images a second", network, terminal.Rate(r.Classifiers[network]))
 	}
 	b.WriteString("\n")
 	f.parts(b, "here", f.hours)
@@ -191,7 +196,7 @@ func (f *Forecast) timing(b *strings.Builder) {
 }
 
 func (f *Forecast) parts(b *strings.Builder, where string, h *Hours) {
-	fmt.Fprintf(b, "%s: ", where)
+	fmt.Fprintf(b, "time %s: ", where)
 	if f.Latents != nil {
 		fmt.Fprintf(b, "latents %s, ", FormatHours(h.Latents))
 	}

@@ -49,19 +49,19 @@ func judgeNoise(r *runplan.Plan, n Noise) (verdict, advice string) {
 	if 2*batch > nominal { // the batch is as large as it can be
 		surer = "take fewer finetune.steps"
 	}
-	nearer := fmt.Sprintf("a larger finetune.batch or more finetune.steps come nearer to the best, %.2g", n.Least)
+	nearer := fmt.Sprintf("a larger finetune.batch or more finetune.steps bring the run's noise/signal nearer to the lowest possible, %.2g", n.Least)
 	switch {
 	case n.Least > MaxRunNoise, n.Run > MaxRunNoise && batch >= nominal:
-		return Noisy, fmt.Sprintf("%s are too few for ε %g, whatever batch and steps are: the noise exceeds what they can teach; it takes about %s, or a larger ε",
+		return Noisy, fmt.Sprintf("%s are too few for ε %g, with any batch size and number of steps: the noise exceeds what they can teach; you need about %s, or a larger ε",
 			r.Units(nominal), epsilon, terminal.Grouped(needed()))
 	case n.Step > MaxStepNoise:
 		return Noisy, fmt.Sprintf("the noise of a step exceeds the largest signal that a batch of %d can have; %s", batch, surer)
 	case n.Run > MaxRunNoise:
 		return Noisy, "the noise over the run exceeds what the images can teach; " + nearer
 	case n.Least > goodRunNoise && r.Generative == nil:
-		return Weak, fmt.Sprintf("the noise will cost accuracy: for it to be small ε %g takes about %s, whatever batch and steps are", epsilon, r.Units(needed()))
+		return Weak, fmt.Sprintf("the noise will cost accuracy: at ε %g you need about %s for the noise to be small, with any batch size and number of steps", epsilon, r.Units(needed()))
 	case n.Least > goodRunNoise:
-		return Weak, fmt.Sprintf("expect coarse images: for the noise to be small ε %g takes about %s, whatever batch and steps are", epsilon, r.Units(needed()))
+		return Weak, fmt.Sprintf("expect coarse images: at ε %g you need about %s for the noise to be small, with any batch size and number of steps", epsilon, r.Units(needed()))
 	case n.Step > goodStepNoise:
 		return Weak, "the noise of a step is more than half of the largest signal; " + surer
 	case n.Run > goodRunNoise:
@@ -84,12 +84,12 @@ func judgeClasses(r *runplan.Plan, signal float64) (verdict, advice string) {
 	needed := func(least float64) string { return r.Units(roundUp(float64(nominal) * least / signal)) }
 	switch signalVerdict(signal) {
 	case Noisy:
-		return Noisy, fmt.Sprintf("%s are too few for ε %g: the noise will hide most of what tells their classes apart; it takes about %s, fewer classes, or a larger ε",
+		return Noisy, fmt.Sprintf("%s are too few for ε %g: the noise will hide most of what tells their classes apart; you need about %s, fewer classes, or a larger ε",
 			r.Units(nominal), epsilon, needed(minSignal))
 	case Weak:
-		return Weak, fmt.Sprintf("expect coarse images that teach a classifier less: for the noise to be small ε %g takes about %s", epsilon, needed(goodSignal))
+		return Weak, fmt.Sprintf("expect coarse images, from which a classifier learns less: at ε %g you need about %s for the noise to be small", epsilon, needed(goodSignal))
 	}
-	return Good, "the noise is small in a class of average size, but smaller classes get more" + unknowable
+	return Good, "the noise is small in a class of average size, but affects smaller classes more" + unknowable
 }
 
 // JudgeClass is the verdict on a class of so many units. It is empty where no phase forecasts by class, and in a joint run.
@@ -100,9 +100,9 @@ func JudgeClass(r *runplan.Plan, units float64) (verdict, advice string) {
 	}
 	switch signalVerdict(perUnit * units) {
 	case Noisy:
-		return Noisy, fmt.Sprintf("the noise will hide most of what sets it apart; a class needs about %s, so join it with another, or take a larger ε", r.Units(roundUp(minSignal/perUnit)))
+		return Noisy, fmt.Sprintf("the noise will hide most of what sets this class apart; a class needs about %s, so merge this class with another, or take a larger ε", r.Units(roundUp(minSignal/perUnit)))
 	case Weak:
-		return Weak, fmt.Sprintf("expect coarse images of it; for the noise to be small a class needs about %s", r.Units(roundUp(goodSignal/perUnit)))
+		return Weak, fmt.Sprintf("expect coarse images of this class; a class needs about %s for the noise to be small", r.Units(roundUp(goodSignal/perUnit)))
 	}
 	return Good, "the noise is small in every class"
 }
@@ -127,7 +127,7 @@ func roundUp(x float64) int {
 const MinPerClass = 100
 
 // ConsiderDirect is for whoever is about to make images.
-const ConsiderDirect = "If a classifier is all you need, 'dploda init --method direct' trains it in a fraction of the time (docs/evaluation.md#the-direct-classifier). On blood cells at ε 10, its accuracy is 97.3 %."
+const ConsiderDirect = "If a classifier is all you need, 'dploda init --method direct' trains one without making images, in a fraction of the time (docs/evaluation.md#the-direct-classifier). For example, on a public data set of blood cells at ε 10, its accuracy is 97.3 %."
 
 // classSignal returns the ClassSignal of the phase that decides what the images show, or 0 if DP-SGD decides that.
 func classSignal(r *runplan.Plan) (signal float64) {
@@ -169,4 +169,4 @@ const oddName = "WARNING: the class name %s includes its punctuation, and will b
 
 // Hopeless is the warning of a config whose noise exceeds its signal, for its ε.
 const Hopeless = "WARNING: at ε %g the noise of this config exceeds what the images can teach: " +
-	"'dploda plan' says what would help. A new run on private images stops unless data.skip_checks has noise"
+	"'dploda plan' says what would help. A new run on private images stops unless data.skip_checks lists the check 'noise'"

@@ -56,7 +56,7 @@ func (d Data) Noise() *problem.Problem {
 	median := weights[(len(weights)-1)/2] * float64(d.Units.Len()) / float64(folder.Units.Len())
 	if verdict, advice := forecast.JudgeClass(d.Plan, median); verdict == forecast.Noisy {
 		return noiseProblem("the noise exceeds what half of the classes can teach",
-			fmt.Sprintf("the median class counts as %.0f %s; %s", median, d.Plan.Counted(), advice))
+			fmt.Sprintf("the median class has the equivalent of %.0f %s; %s", median, d.Plan.Counted(), advice))
 	}
 	return nil
 }
@@ -73,6 +73,6 @@ func (d Data) JudgeSmallestClass(r *runplan.Plan) (verdict, sentence string) {
 	if verdict == "" {
 		return "", ""
 	}
-	return verdict, fmt.Sprintf("the smallest class, %q, counts as %.0f %s; at ε %g: %s: %s",
+	return verdict, fmt.Sprintf("the smallest class, %q, has the equivalent of %.0f %s; at ε %g: %s: %s",
 		d.Images.Classes()[slices.Index(weights, least)], least, r.Counted(), r.Spec.Privacy.Epsilon, forecast.Label(verdict), advice)
 }
