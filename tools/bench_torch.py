@@ -2,7 +2,7 @@
 
     python tools/bench_torch.py [--filter REGEXP] [--bfloat16] [--out FILE]   # from the repository's root
 
-needs Linux, Go, torch, diffusers, opacus, peft, onnx and onnxruntime. It builds dploda
+needs Linux, Go, and Python 3.14 with tools/requirements-bench.txt. It builds dploda
 and runs `dploda bench step` and the same work in PyTorch (cmd/gpucheck/torch_peer.py) in turn:
 DP fine-tuning, pre-training and sampling of U-Nets, on one thread and on --threads.
 PEFT's layers fine-tune and ONNX Runtime samples, too (tools/other_peers.py); ratios are
