@@ -136,8 +136,8 @@ class DplodaPipeline(DiffusionPipeline):
             num_inference_steps=num_inference_steps, autoguidance=autoguidance, monai=monai,
         )
 
-    def row_count(self) -> int | None:
-        return self.unet.config.num_class_embeds if self.prompts is None else len(self.prompts)
+    def row_count(self) -> int:
+        return (self.unet.config.num_class_embeds or 0) if self.prompts is None else len(self.prompts)
 
     def rows(self, batch_size: int, class_labels: Any) -> torch.Tensor | None:
         """The class embedding's row of each image; without labels the classes take turns."""
