@@ -14,6 +14,7 @@ import re
 import subprocess
 import sys
 import time
+import warnings
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -113,6 +114,7 @@ def main() -> None:
     parser.add_argument("--examples", type=int, default=4, help="examples that PyTorch takes at a time (4); dploda takes 16")
     args = parser.parse_args()
     torch.set_num_threads(args.threads)
+    warnings.simplefilter("ignore", UserWarning)  # about the hooks of Opacus
     peers = {
         "PEFT under Opacus": lambda: with_peft(args.target, args.examples),
         "peer, contiguous": lambda: with_peer(args.target, args.examples, "contiguous"),
