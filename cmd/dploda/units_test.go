@@ -45,11 +45,17 @@ func TestPrivateRunOfUnits(t *testing.T) {
 	command := []string{"run", "testdata/units.yaml", "--data", folder, "--state", state, "--out", out, "--worker-processes"}
 	disturb(t, out, command, released(mixtureSteps+1))
 
+	refusedWithAdvice := func(sentence string) {
+		t.Helper()
+		if code, _, stderr := run(t, command...); code != exitFailed || !strings.Contains(stderr, "dploda: "+sentence+"\nIf the images cannot come back") {
+			t.Errorf("exit code %d\n%s\nwant %s, and the advice to close the run", code, stderr, sentence)
+		}
+	}
 	// Two people exchange an image: the same images in groups of the same sizes.
 	unitFile(t, folder, "people.csv", func(i int) string { return person(exchanged(i)) })
-	refused(t, exitFailed, "the images, or their units, are not those that this run began with; restore the data folder, or begin a new run with another --out. "+stored.MisreadRemedy, command...)
+	refusedWithAdvice("the images, or their units, are not those that this run began with; restore the data folder, or begin a new run with another --out. " + stored.MisreadRemedy)
 	unitFile(t, folder, "people.csv", func(i int) string { return person(i) + "\a" })
-	refused(t, exitFailed, filepath.Join(folder, "people.csv")+":2: the unit is not UTF-8 text without control characters; write it in plain text, the same on all lines of the unit", command...)
+	refusedWithAdvice(filepath.Join(folder, "people.csv") + ":2: the unit is not UTF-8 text without control characters; write it in plain text, the same on all lines of the unit")
 
 	unitFile(t, folder, "people.csv", func(i int) string { return person(i) + []string{"", " ", "\u200b"}[i%3] }) // the same people
 	code, stdout, stderr := run(t, command...)

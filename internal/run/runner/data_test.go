@@ -273,7 +273,7 @@ func TestPublicRunsDoNotReadPrivateFolders(t *testing.T) {
 		r.opts.Data = t.TempDir()
 		private := t.TempDir()
 		pictureFolder(t, r.opts.Data, 8, 8, 8, "a", "b", "c")
-		pictureFolder(t, private, 8, 8, 9, "a", "b", "c")
+		pictureFolder(t, private, 8, 8, 7, "a", "b", "c")
 		job := jobOnFolder(t, r)
 		if _, err := tasks.NewProvider(inputs.Folders{"": private}, 1).New(job); (err == nil) != public {
 			t.Errorf("public %v: a worker that has a folder of other, private images: error %v", public, err)
