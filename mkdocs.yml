@@ -71,6 +71,14 @@ nav:
       - reference/config.md
       - reference/environment.md
       - reference/thresholds.md
+      - reference/labels.md
+      - reference/report.md
+      - reference/models.md
+      - reference/monitoring.md
+      - reference/nats.md
+      - reference/vectors.md
+      - reference/accounting.md
+      - reference/versions.md
       - Python package: python.md
       - Python examples: python-examples.md
       - Go packages: library.md

@@ -69,9 +69,9 @@ func TestMetricsAreDocumented(t *testing.T) {
 		}
 		return string(b)
 	}
-	docs := read("docs", "operations.md")
+	docs := read("docs", "reference", "monitoring.md")
 	names := regexp.MustCompile(`dploda_[a-z_]+`)
-	for _, text := range []string{docs, read("deploy", "prometheus", "rules.yaml"), read("deploy", "prometheus", "rules_test.yaml"), read("deploy", "prometheus", "grafana.json")} {
+	for _, text := range []string{docs, read("docs", "operations.md"), read("deploy", "prometheus", "rules.yaml"), read("deploy", "prometheus", "rules_test.yaml"), read("deploy", "prometheus", "grafana.json")} {
 		for _, name := range names.FindAllString(text, -1) {
 			if !exist[name] {
 				t.Errorf("there is no metric %s", name)
@@ -80,7 +80,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(exist)) {
 		if !strings.Contains(docs, "`"+name) {
-			t.Errorf("docs/operations.md does not name %s", name)
+			t.Errorf("docs/reference/monitoring.md does not name %s", name)
 		}
 	}
 }
