@@ -14,7 +14,7 @@ data:
   # 'init' read these keys off the folder, and they will be public: kind, folder, split,
   # class_names, transform and, below, image.
   split: {train: "."}
-  # The classes are listed in the order of their labels. This list is public, and outside epsilon.
+  # The classes are listed in the order of their labels. This list is public: epsilon does not cover it.
   class_names: ["benign", "malignant"]
   # This is the declared number of images. It is public, and a rough figure is enough.
   nominal_size: 5000
@@ -43,5 +43,5 @@ finetune: {}
 # The score tells you whether the run worked. It is a noisy count of the real images, unseen in
 # training, that a classifier gets right after learning from the synthetic ones.
 # The fraction held_out of the data is kept out of training for it.
-# In parallel it takes no privacy from the other phases; its epsilon counts only where it cannot be.
+# With parallel: true it takes no privacy budget from training. Its epsilon is used only if it cannot be parallel.
 score: {held_out: 0.05, parallel: true, epsilon: 0.5}

@@ -66,7 +66,7 @@ func newAccuracy() *cobra.Command {
 	var f finishedFlags
 	cmd := &cobra.Command{
 		Use:   "accuracy [CONFIG]",
-		Short: "Measure a finished run on the real images, exactly and outside ε",
+		Short: "Measure a finished run on the real images, exactly; ε does not cover the result",
 		Long: `accuracy tests a finished run's classifier on the data folder's test images, else on the images
 that the run held out, else on the training images. If the run kept no classifier, it first trains
 one on the synthetic images. The figures have no noise and are not covered by ε, so they are for

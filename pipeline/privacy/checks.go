@@ -13,24 +13,24 @@ type Checks struct {
 
 // proved says what passing each check that a config can overrule proves of the images.
 var proved = map[string]string{
-	"blank":        "fewer than half of the images are blank, and in no class are more than 90 % of the images one flat shade",
+	"blank":        "fewer than half of the images are blank. No class consists almost entirely (over 90 %) of single-colour images",
 	"nominal_size": "the true number of units is at least a quarter of the nominal number",
-	"empty_class":  "every declared class, and every category of mask or box, has an image",
-	"unit_names":   "most classes, and most values of each label, occur in more than one unit, so their names are unlikely to be people's names or ids",
-	"grouping":     "if the owner grouped the images into units, such as patients, then some unit has several images, and no unit seems to mix different people",
-	"people":       "no file name, folder, table or DICOM tag shows that one person appears in several units",
-	"copies":       "at most a few images are copies of another image and still count as separate images",
-	"masks":        "segmentation masks do not seem to be mixed in with the images, and any masks or boxes given as labels are plausible",
-	"scouts":       "few DICOM files are scout views (localisers) or dose report pages",
+	"empty_class":  "every class has at least one image. If there are segmentation masks or boxes, every category of them occurs at least once",
+	"unit_names":   "the labels do not look like people's names or ids: most label values are shared by several units",
+	"grouping":     "if the owner grouped the images by person, the grouping looks right: some groups have several images, and none seems to mix different people",
+	"people":       "the file names and metadata give no sign that one person appears in several units",
+	"copies":       "the images that the run used include at most a few duplicates",
+	"masks":        "no segmentation masks seem to have been mistaken for images. If the images come with masks or boxes, those look plausible",
+	"scouts":       "if there are DICOM files, at most a few of them are scout views or dose reports",
 	"delta":        "the true number of units is less than 1/δ",
 	"noise":        "at least half of the classes have enough units to be learned despite the noise",
 }
 
 // alwaysProved is the same for the checks that every run passes.
 var alwaysProved = map[string]string{
-	"files":    "every file was either usable or left out as the config says, and the files or table rows of one unit do not conflict with those of another",
+	"files":    "every file was usable, or else the owner had chosen to skip unusable files. The records of different units do not contradict each other",
 	"capacity": "the true number of units is not far above the nominal number",
-	"overlap":  "no image is already under another data domain's budget, and no image or unit name (such as a patient id) belongs to another cohort, that is, to an earlier or later batch of units with its own budget",
+	"overlap":  "as far as dploda's records show, no image was used under another privacy budget, and no person belongs to another cohort",
 }
 
 // NewChecks returns the Checks of a run that enforced some of those that a config can overrule.
@@ -50,12 +50,13 @@ func NewChecks(enforced []string) *Checks {
 func (*Checks) Proves(name string) string { return proved[name] + alwaysProved[name] }
 
 // checksText is a section of PRIVACY.md.
-const checksText = `{{with .Checks}}## Checks passed, and outside ε
+const checksText = `{{with .Checks}}## Not covered: the checks that the images passed
 
-The run could begin only because the images passed the checks below, which add no noise. **ε does not cover the facts that this reveals:**
+Before it starts, a run checks the images for common mistakes, and refuses to start if a check fails. These checks add no noise.
+Since this run did start, you can infer the facts below, and **the guarantee does not cover them**. Each line begins with the name of its check.
 
-{{range .Passed}}- {{.}}: {{$.Checks.Proves .}}
+{{range .Passed}}- {{.}}: {{sentence ($.Checks.Proves .)}}
 {{end}}{{with .NotEnforced}}
-These checks could only warn the owner, so the images may have failed them: {{range $i, $name := .}}{{if $i}}, {{end}}{{$name}}{{end}}.
+The following checks were not enforced, so the images may have failed them: {{range $i, $name := .}}{{if $i}}, {{end}}{{$name}}{{end}}.
 {{end}}
 {{end}}`

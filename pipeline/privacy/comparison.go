@@ -112,9 +112,9 @@ The base holds adapters that were trained on private images: {{range $i, $a := .
 |---|---|---|---|---|---|
 {{range .Cells}}| {{.Cell}} | {{.RunID}} | {{.Charges}} | {{up .EpsilonSpent}} | {{printf "%g" .EpsilonBudget}} | {{printf "%g" .Delta}} |
 {{end}}
-Each run's own statement, in its cell's share/, has its mechanisms and its base. This one
+Each run's own statement, in its cell's share/, has its mechanisms and its base. The guarantee has this scope:
 
-{{range .ThreatModel}}- {{.}}
+{{range .ThreatModel}}- It {{.}}.
 {{end}}
 ## Check it
 

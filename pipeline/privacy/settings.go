@@ -36,10 +36,11 @@ type Label struct {
 
 // settingsText is a section of PRIVACY.md. In its code block, no name can be taken for markup.
 const settingsText = `{{define "names"}}{{range $i, $name := .}}{{if $i}}, {{end}}{{printf "%q" $name}}{{end}}{{end -}}
-{{with .Settings}}## Declared public, and outside ε
+{{with .Settings}}## Not covered: the public settings
 
-The owner of the images declared these settings public, like the nominal number of units. They may
-have been chosen by looking at the images and their labels. They have no noise, and **ε does not cover what they reveal**.
+The owner of the images declared the settings below to be public. The owner may have chosen them by looking at the images
+and their labels. No noise was added to them, so **the guarantee does not cover what they reveal**.
+The owner also published a rough estimate of the number of units, which this statement calls the *nominal number*.
 
     classes:    {{template "names" .ClassNames}}{{with .ClassLabel}} (the label {{printf "%q" .}}){{end}}
 {{range .Labels}}    label:      {{printf "%q" .Name}} ({{.Kind}}): {{template "names" .Values}}
@@ -52,8 +53,10 @@ have been chosen by looking at the images and their labels. They have no noise, 
 {{end}}{{with .CropMargins}}    cut off:    {{.}} (percent)
 {{end}}{{with .Resize}}    scaled to:  {{index . 0}}x{{index . 1}}
 {{end}}{{with .Crop}}    cropped to: {{index . 0}}x{{index . 1}}
-{{end}}{{with .Cohort}}    cohort:     {{.}} of the data domain (units added later can form a new cohort, with its own budget)
+{{end}}{{with .Cohort}}    cohort:     {{.}}
 {{end}}
-{{if .RegionKinds}}Of the regions only the kinds' names are public. Which images have them, where and in what shape is as private as the pixels.
+{{with .Cohort}}A *cohort* is one intake of people into the data set, and each intake has its own privacy budget. This run used intake number {{.}}.
+
+{{end}}{{if .RegionKinds}}For masks and boxes, only the names of the categories are public. The masks and boxes themselves are protected like the pixels.
 
 {{end}}{{end}}`

@@ -169,7 +169,7 @@ const sitesText = `{{with .Sites}}## Several sites
 
 This is the statement of site {{.Self}}, in a joint run of {{range $i, $name := .Names}}{{if $i}}, {{end}}{{$name}}{{end}}.
 The nominal number of units is the total of all sites. The sites approved the agreement with the code {{.Code}}.
-In each joint step, every site adds 1/{{.Trusted}} of the variance of the noise above.
+In each joint step, every site adds 1/{{.Trusted}} of the variance σ² that the table of phases gives.
 
 {{range .Sentences}}- {{.}}
 {{end}}

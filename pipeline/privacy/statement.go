@@ -146,21 +146,19 @@ func (p StatementPhase) Restoration() string {
 
 // SideCoordinates says what a phase releases beside its gradient; "" if nothing.
 func (p StatementPhase) SideCoordinates() string {
-	var what, deltas []string
+	var what []string
 	if p.LossDeltaGrid > 0 {
-		what = append(what, fmt.Sprintf("its mean loss (each unit's loss is capped at %g)", p.LossBound))
-		deltas = append(deltas, fmt.Sprintf(" + %d²", p.LossDeltaGrid))
+		what = append(what, fmt.Sprintf("its loss (capped at %g)", p.LossBound))
 	}
 	if p.ClipDeltaGrid > 0 {
-		what = append(what, "the fraction of gradients that were clipped")
-		deltas = append(deltas, fmt.Sprintf(" + %d²", p.ClipDeltaGrid))
+		what = append(what, "whether its gradient was clipped")
 	}
 	if what == nil {
 		return ""
 	}
 	cost := float64(p.DeltaGrid)/float64(p.GradientDeltaGrid) - 1
-	return fmt.Sprintf("each step also releases %s, with noise. The bound Δ covers the gradient and these figures together: Δ² = %d²%s. That takes %.2g %% more noise than the gradient alone needs",
-		strings.Join(what, " and "), p.GradientDeltaGrid, strings.Join(deltas, ""), 100*cost)
+	return fmt.Sprintf("each unit contributes more than its gradient: it also reports %s. These extra values are part of the same clipped vector, so ε covers them. Including them raises the noise on the gradient by %.2g %%",
+		strings.Join(what, " and "), 100*cost)
 }
 
 // JSON is the statement as indented JSON.
@@ -169,38 +167,38 @@ func (s *Statement) JSON() ([]byte, error) { return jsonfile.Encode(s) }
 // What a statement says of every run of this version.
 var (
 	otherUses = []string{
-		"keyed hashes of the images (HMAC-SHA256), which the owner's site keeps to recognise the images in later runs; the hashes are not in this folder",
+		"the owner keeps a keyed hash of each image (HMAC-SHA256), so that later runs can recognise it. These hashes are not in this folder",
 		"no exact accuracy, picture or count of the private images was computed for this folder",
 	}
 	otherUsesScored = []string{
 		otherUses[0],
-		"all accuracies, recalls and class sizes of real images in the report are computed from the noisy counts of the phase " + domain.PhaseScore + ", which tests a classifier on held-out images",
+		`the phase "` + domain.PhaseScore + `" tested a classifier on held-out images, and counted its right and wrong answers with noise. Every figure that the report gives about real images comes from these counts`,
 	}
 	otherUsesPublic = []string{
-		"keyed hashes of the images (HMAC-SHA256), kept in the run's private folder",
-		"exact accuracies in report.json, on the images declared public: not covered by this statement",
+		"a keyed hash of each image (HMAC-SHA256) is kept in the run's private folder",
+		"report.json has exact accuracies on the images, which are declared public. They are not covered by this statement",
 	}
 	threatModel = []string{
-		"holds against anyone who reads this folder, whatever else they know, even the other images of the data set",
-		"assumes that the workers and the coordinator that made this folder are trusted, and so are the disks that held the ledger",
+		"holds against anyone who reads this folder, even if they know all the other images in the data set",
+		"assumes that the machines that made this folder, and their disks, can be trusted",
 		secretDestroyed,
-		"covers only the spending that this ledger recorded, not other ledgers, other copies of the images, or other uses of the images",
-		"does not cover look-alikes: the ledger recognises images by equal pixels alone, so a scaled, cropped or re-encoded copy, or another image of the same person, can be given a second budget",
-		"does not cover the settings, such as classes, labels, colour, size and window, which the owner declared public",
-		"compares data sets by their manifests. A manifest is the owner's private list of the files ('dploda inspect data --list' prints it). " +
-			"Each line gives one file's exact path, class, unit and split, and a hash of the pixels, labels and regions that dploda reads for that file. " +
-			"Two data sets are neighbours if their manifests differ only in the lines of one unit. " +
-			"That unit's labels and regions may be stored in separate files, or in a table or COCO file shared with other units. " +
-			"The guarantee does not cover how a manifest file was made from tables and archives",
-		"does not cover the fact that the images passed the input checks: a run does not begin if a check fails, so a finished run reveals that no check failed",
+		"does not cover other uses of the same images. If another installation of dploda has trained on them, for example, its ε adds to this one",
+		"does not cover runs on edited copies of these images. dploda recognises an image only by its exact pixels, so a scaled, cropped or re-encoded copy could be given a second budget. So could another image of the same person",
+		"does not cover the settings that the owner declared public, such as the names of the classes and the size of the images",
+		"is defined on the list of images that dploda reads, the manifest, and not on the files on disk. " +
+			"Each entry in the manifest has one image's path, pixels, labels, annotations and unit, and says whether it is a training or a test image. " +
+			"To add, remove or replace a unit means to do so with its entries in the manifest. " +
+			"The owner can print the manifest with 'dploda inspect data --list'",
+		"does not cover how the manifest was prepared before the run, for example how the rows of a table were matched to image files",
+		"does not hide that the images passed the input checks, because a run starts only if they do",
 		"does not cover timing: anyone who watched the machines during the run could see how long each step took",
 	}
 )
 
 // What a statement says of the run's sampling secret: of a restored run there were several.
 const (
-	secretDestroyed = "holds provided that nobody copied the run's sampling secret, the key that decides which units each step reads; the secret was destroyed at the end of the run"
-	secretLeft      = "holds provided that nobody has the run's sampling secrets, the keys that decide which units each step reads. The last secret was destroyed at the end of the run. " +
+	secretDestroyed = "assumes that nobody copied the run's sampling secret. This is the random key that decided which units each step read, and it was destroyed at the end of the run"
+	secretLeft      = "assumes that nobody has the run's sampling secrets, the keys that decide which units each step reads. The last secret was destroyed at the end of the run. " +
 		"The secret of the steps before a restore stays in the state folder that was lost, until that folder's owner destroys it"
 )
 

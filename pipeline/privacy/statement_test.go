@@ -63,8 +63,8 @@ func TestStatement(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"unit of protection is one image", "ε = 8.2000", "δ = 2.5e-06", "ε = 7.5000", "add-remove", "sha256 cafe, trained on drawings", "12 entries, head feed", "none: the run began",
-		"| prototypes | Gaussian, exact on an integer grid | 1 | 20 |", "2 / 2 + 1", "| finetune |", "5 / 4 + 3", "people: ε 8.2 at δ 2.5e-06 for one image, add-remove, 1 run in this ledger, which may reach ε 8.2001 together", "| revised | to ε 8.2: a second hospital |",
+		"unit of protection is one image", "ε = 8.2000", "δ = 2.5e-06", "ε = 7.5000", "add-remove", "sha256 cafe, trained on drawings", "12 entries; the last one has the hash feed", "in the base model | none |",
+		"| prototypes | Gaussian, exact on an integer grid | 1 | 20 |", "| 2 | 2 | 1 |", "| finetune |", "| 5 | 4 | 3 |", "| data domain | people: a total budget of ε = 8.2 at δ = 2.5e-06 |", "including this one | 1 |", "| revised | to ε 8.2: a second hospital |",
 		"All these runs together stay within its ε = 8.2",
 	} {
 		if !strings.Contains(string(text), want) {
@@ -114,7 +114,7 @@ func TestStatementOfUnits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"all images of one unit", "had any single unit been absent", "every sampled unit contributes"} {
+	for _, want := range []string{"all images of one unit", "adding or removing any single unit", "every sampled unit contributes"} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("PRIVACY.md lacks %q:\n%s", want, text)
 		}
@@ -129,8 +129,8 @@ func TestStatementSaysWhatTheBestTestFinds(t *testing.T) {
 		t.Fatal(err)
 	}
 	text, err := s.Markdown()
-	const want = "at most 37.3 % at a false-alarm rate of 1 %, and at most 13.8 % at a false-alarm rate of 0.1 %"
-	if err != nil || !strings.Contains(string(text), want) || !strings.Contains(string(text), "by equal pixels alone") {
+	const want = "1 % has a true-positive rate of at most 37.3 %. A test with a false-positive rate of 0.1 % has a true-positive rate of at most 13.8 %"
+	if err != nil || !strings.Contains(string(text), want) || !strings.Contains(string(text), "only by its exact pixels") {
 		t.Errorf("%v\n%s", err, text)
 	}
 	if card := s.InShort(); !strings.Contains(card, want) || !strings.Contains(card, "one image, not one person") {
@@ -166,7 +166,7 @@ func TestStatementOfARestoredRun(t *testing.T) {
 			t.Fatal(err)
 		}
 		text, err := s.Markdown()
-		if err != nil || strings.Contains(string(text), "; the secret was destroyed at the end of the run") == restored || strings.Contains(string(text), "stays in the state folder that was lost") != restored {
+		if err != nil || strings.Contains(string(text), ", and it was destroyed at the end of the run") == restored || strings.Contains(string(text), "stays in the state folder that was lost") != restored {
 			t.Errorf("restored %v: %v\n%s", restored, err, text)
 		}
 	}
@@ -191,7 +191,7 @@ func TestStatementClaimsNoMoreThanHolds(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if strings.Contains(string(text), "those figures are not covered") != public || strings.Contains(string(text), "All these runs together stay within") == public {
+		if strings.Contains(string(text), "Those figures are not covered") != public || strings.Contains(string(text), "All these runs together stay within") == public {
 			t.Errorf("data declared public %v:\n%s", public, text)
 		}
 	}

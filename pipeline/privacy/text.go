@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"text/template"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/dploda/dploda/dp/ledger"
 )
@@ -26,113 +28,127 @@ func UpTo(decimals int, epsilon float64) string {
 	return strconv.FormatFloat(n/unit, 'f', decimals, 64)
 }
 
-var markdown = template.Must(template.New("PRIVACY.md").Funcs(template.FuncMap{"up": Up}).Parse(
+// sentence turns a line of OtherUses into a sentence. A file's name keeps its case.
+func sentence(line string) string {
+	if word, _, _ := strings.Cut(line, " "); word != "" && !strings.Contains(word, ".") {
+		first, size := utf8.DecodeRuneInString(line)
+		line = string(unicode.ToUpper(first)) + line[size:]
+	}
+	return line + "."
+}
+
+var markdown = template.Must(template.New("PRIVACY.md").Funcs(template.FuncMap{"up": Up, "sentence": sentence}).Parse(
 	`# Privacy statement
 
-{{if eq .Unit "image"}}**The unit of protection is one image.** A person with m images in the data is
-protected correspondingly less: for that person the bound is m·ε, with a larger δ.
-{{else}}**The unit of protection is all images of one unit**, however many they are.
-{{with .UnitRule}}A unit is {{.}}.
-{{end}}A person with several units in the data is protected correspondingly less.
-{{end}}
-This run is (ε, δ)-differentially private with **ε = {{up .EpsilonGranted}}** at
-**δ = {{printf "%g" .Delta}}**. This figure, called the *granted* ε, covers every planned step and a few spare
-steps that replace any lost in a crash. The run's budget was {{printf "%g" .EpsilonBudget}}{{if gt .EpsilonGranted .EpsilonBudget}}, **which charges counted after a restore exceed**: the
-cluster was restored from a checkpoint, and every step that its lost records could have held was counted{{end}}.
-The steps that the run actually took amount to ε = {{up .EpsilonSpent}}, according to the *ledger*, dploda's record of
-every step that spent privacy budget.
+This folder was made by one run of dploda, which used private images to train {{if .Direct}}a classifier{{else}}a model that generates synthetic images{{end}}.
 
-In words: {{.InWords}}
+## The guarantee
+
+The run is (ε, δ)-differentially private with **ε = {{up .EpsilonGranted}}** at **δ = {{printf "%g" .Delta}}**.
+
+{{if eq .Unit "image"}}**The unit of protection is one image.** Wherever this statement says "unit", it means one image.
+A person who has m images in the data is protected less: for that person the bound is m·ε, with a larger δ.
+{{else}}**The guarantee protects all images of one unit together**, however many they are.
+A unit is {{or .UnitRule "a set of images that belong together, such as one patient's"}}.
+A person who has several units in the data is protected less.
+{{end}}
+{{.Definition}}
 {{if .Membership}}
-These probabilities are for this run alone, and are computed for all planned and spare steps.
-By the definition of (ε, δ), {{.Definition}}
+{{.InWords}}
 {{end}}
-Terms used below:
+## What is covered
 
-- A *unit* is what the guarantee protects: here, {{if eq .Unit "image"}}one image{{else}}a set of images that belong together, such as one patient's{{end}}.
-- The *nominal number* is the rough number of units that the owner of the images declared publicly.
-- A *data domain* is a named set of images with one privacy budget, which all runs on those images share.
-- A *phase* is a part of the run that reads the private images, such as the training of one model.
-- The *workers* are the processes that read the images. The *coordinator* adds the noise and keeps the ledger.
+The guarantee covers everything in this folder, apart from the exceptions below. That includes {{if .Direct}}the classifier{{else}}the model files, the {{or .Images "images"}}{{end}} and the report.
+These files are computed from noised sums over the private images, and from public
+data{{if .EarlierAdapters}}, and from adapters that earlier runs trained on private images. **What those runs spent adds to this
+run's ε**, for the images that they were trained on. Their own statements say how much.{{else}}.{{end}}
+{{if .DataPublic}}
+The accuracies in report.json were measured exactly, on real images{{if not .Direct}} and with classifiers trained on real images{{end}}.
+Those figures are not covered.
+{{end}}
+` + settingsText + checksText + `## Assumptions and limits
 
-| detail | value |
-|---|---|
-| adjacency | {{.Adjacency}} |
-| unit | {{.Unit}} |
-| accountant (how ε was computed) | {{.Accountant}} |
-| cross-check by Rényi DP | ε ≤ {{up .RDPEpsilonGranted}} granted, {{up .RDPEpsilonSpent}} spent (a second method, whose bound is usually looser) |
-| nominal number of units | {{with .DeclaredSize}}{{.}} declared, and {{end}}{{.NominalSize}} in training (public; the true number is not used) |
-| base model{{if not .EarlierAdapters}}, public{{end}} | sha256 {{.Base.SHA256}}{{with .Base.PublicData}}, trained on {{.}}{{end}} |
-{{with .Base.Autoencoder}}| autoencoder, public | sha256 {{.SHA256}}, trained on {{.PublicData}}; not changed by the run. The promise holds only if it has not learned from the private images |
-{{end}}| earlier private adapters | {{range $i, $a := .EarlierAdapters}}{{if $i}}; {{end}}{{$a}}{{else}}none: the run began from public values{{end}} |
-| data domain | {{.Domain.Summary}} |
-{{range .Domain.Revisions}}| revised | to ε {{printf "%g" .Epsilon}}: {{.Reason}} |
-{{end}}| run | {{.RunID}} |
-| ledger | {{.LedgerEntries}} entries, head {{.LedgerHead}} |
-{{range $name, $hash := .Files}}| {{$name}} | sha256 {{$hash}} |
-{{end}}| made by | dploda {{.Version}} |
+The guarantee has this scope:
 
-## What touched the private images
+{{range .ThreatModel}}- It {{.}}.
+{{end}}
+` + sitesText + `## The budget
 
-| phase | mechanism | sampling rate | noise multiplier | σ / Δ on the grid | clip norm | coordinates | steps charged / planned + reserve |
-|---|---|---|---|---|---|---|---|
-{{range .Mechanisms}}| {{.Phase}} | {{.Mechanism}} | {{printf "%.6g" .SampleRate}} | {{printf "%.6g" .NoiseMultiplier}} | {{.SigmaGrid}} / {{.DeltaGrid}} | {{printf "%g" .ClipNorm}} | {{.Coordinates}} | {{.StepsCharged}} / {{.StepsPlanned}} + {{.StepsReserved}} |
-{{end}}{{range $phase := .Mechanisms}}{{with $phase.SideCoordinates}}
-In {{$phase.Phase}}, {{.}}.
-{{end}}{{if $phase.Parallel}}
-The phase {{$phase.Phase}} is composed in parallel: it reads only held-out units, which no other phase reads. Whether a unit
-is held out depends on that unit alone. Adding or removing one unit therefore changes the input of {{$phase.Phase}} or the input of
-the other phases, never both. So the run's ε is the larger of two figures: the ε of {{$phase.Phase}}, and the ε of the other phases together.
-{{end}}{{with $phase.Restoration}}
-In {{$phase.Phase}}, {{.}}.
+dploda keeps a *ledger*, a record of every step that reads private images. The ledger lets a run start only if its budget can pay for all
+its planned steps, and for a few spare steps to repeat any that are lost in a crash.
+
+- The run's budget was ε = {{printf "%g" .EpsilonBudget}}.
+- All planned and spare steps together come to ε = {{up .EpsilonGranted}}. This is the *granted* ε, the figure that is guaranteed above.
+{{- if gt .EpsilonGranted .EpsilonBudget}} **It exceeds the run's budget.** The ledger was lost and restored from a
+  checkpoint, so every step that might have been taken after that checkpoint had to be counted too.{{end}}
+- The steps that the run actually took come to ε = {{up .EpsilonSpent}}. This is the *spent* ε.
+
+{{if .Domain.Public}}The images are declared public. Other runs on the same images have budgets of
+their own, and what they spent adds to this run's ε.
+{{else}}The ledger also has one total budget for all runs on these images, including trial runs. That budget is called a *data domain*.
+{{if .Domain.Overdrawn}}The data domain is **overdrawn**: the ledger was restored from a checkpoint, and the
+steps that may have been lost with it cost more than the domain's budget allowed. The total that
+the domain's runs spent is in 'dploda domain show {{.Domain.Domain}}'.
+{{else}}All these runs together stay within its ε = {{printf "%g" .Domain.Limit}} at δ = {{printf "%g" .Domain.Delta}}.
+The owner of the images can raise that total later. A newer copy of the ledger, which you can ask the owner for, would show that.
 {{end}}{{end}}
-In each step, every sampled {{.Protected}} contributes a vector of integers whose norm is at most Δ.
-The vectors are added up exactly, and the coordinator adds Gaussian noise of standard deviation σ,
-rounded to integers. The column "σ / Δ on the grid" gives these two integers, and "coordinates" is the length of the vector.
-A step is *charged*, that is, recorded in the ledger, before its noised sum leaves the
-coordinator's memory. The *reserve* is the number of spare steps for crashes.
-{{with .Kinds}}
+## How the private images were used
+
+The run had several *phases*, each of which trained one model or took one measurement in a series of steps.
+In each step, every sampled {{.Protected}} contributes a vector, such as a gradient. That vector is first clipped to the clip norm. It is then scaled up and
+rounded to integers, for exact arithmetic. Δ is the largest norm that it can have after this scaling. The vectors are added up exactly. The sum gets Gaussian noise with the standard deviation σ, also rounded to integers.
+Each step is recorded in the ledger before its noised sum is used.
+
+| phase | mechanism | sampling rate | noise multiplier (σ / Δ) | σ | Δ | clip norm | length of the vector | steps recorded | steps planned | spare steps |
+|---|---|---|---|---|---|---|---|---|---|---|
+{{range .Mechanisms}}| {{.Phase}} | {{.Mechanism}} | {{printf "%.6g" .SampleRate}} | {{printf "%.6g" .NoiseMultiplier}} | {{.SigmaGrid}} | {{.DeltaGrid}} | {{printf "%g" .ClipNorm}} | {{.Coordinates}} | {{.StepsCharged}} | {{.StepsPlanned}} | {{.StepsReserved}} |
+{{end}}{{range $phase := .Mechanisms}}{{with $phase.SideCoordinates}}
+In the phase "{{$phase.Phase}}", {{.}}.
+{{end}}{{if $phase.Parallel}}
+The phase "{{$phase.Phase}}" is composed in parallel with the others. It reads only units that were held out for testing, and no other phase reads those units.
+Whether a unit is held out does not depend on any other unit. Adding or removing a unit therefore affects either this phase or the other phases, but never both.
+So the run's ε is the larger of two figures: the ε of this phase, and the ε of the other phases together.
+{{end}}{{with $phase.Restoration}}
+In the phase "{{$phase.Phase}}", {{.}}.
+{{end}}{{end}}{{with .Kinds}}
 Workers with {{len .}} kinds of device could take part ({{range $i, $k := .}}{{if $i}}, {{end}}{{$k}}{{end}}), which round
 differently. Each step was computed on one kind, or each contribution was assigned to a kind
 independently at random, so the guarantee is the same. The results may differ in their last bits
 from those of a run on one kind.
 {{end}}
-What else was computed from the images, and what the files hold:
+This is what the run computed from the private images:
 
-{{range .OtherUses}}- {{.}}
+{{range .OtherUses}}- {{sentence .}}
 {{end}}
-` + sitesText + settingsText + checksText + `## What the statement covers
+## Details
 
-ε covers everything in this folder except the settings that are declared public:
-{{if .Direct}}the classifier{{else}}the adapter, the {{or .Images "images"}}{{end}}, the
-pictures and the figures are computed from the noised sums and from public
-data{{if .EarlierAdapters}}, and from the earlier private adapters: **what those runs spent adds to this
-run's ε**, for the images that they were trained on. Their own statements say how much.{{else}} alone.{{end}}
+| detail | value |
+|---|---|
+| adjacency | {{.Adjacency}} |
+| unit | {{.Unit}} |
+| accountant (the method that computed ε) | {{.Accountant}} |
+| cross-check by Rényi DP, a method that usually gives a larger ε | granted ε ≤ {{up .RDPEpsilonGranted}}, spent ε ≤ {{up .RDPEpsilonSpent}} |
+| nominal number of units | {{with .DeclaredSize}}{{.}} declared, and {{end}}{{.NominalSize}} in training{{if .HoldsOut}}, with the rest held out{{end}}. The true number is not used |
+| base model that the run started from{{if not .EarlierAdapters}}, public{{end}} | sha256 {{.Base.SHA256}}{{with .Base.PublicData}}, trained on {{.}}{{end}} |
+{{with .Base.Autoencoder}}| autoencoder, public | sha256 {{.SHA256}}, trained on {{.PublicData}}; not changed by the run. The guarantee holds only if it has not learned from the private images |
+{{end}}| earlier private training in the base model | {{range $i, $a := .EarlierAdapters}}{{if $i}}; {{end}}{{$a}}{{else}}none{{end}} |
+{{with .Domain}}| data domain | {{if .Public}}{{.Summary}}{{else}}{{.Domain}}: a total budget of ε = {{printf "%g" .Limit}} at δ = {{printf "%g" .Delta}}{{end}} |
+| runs in the data domain, including this one | {{len .Runs}} |
+{{range .Revisions}}| revised | to ε {{printf "%g" .Epsilon}}: {{.Reason}} |
+{{end}}{{end}}| id of this run | {{.RunID}} |
+| ledger | {{.LedgerEntries}} entries; the last one has the hash {{.LedgerHead}} |
+{{range $name, $hash := .Files}}| {{$name}} | sha256 {{$hash}} |
+{{end}}| made by | dploda {{.Version}} |
 
-The guarantee has this scope and these limits:
-
-{{range .ThreatModel}}- {{.}}
-{{end}}
-{{if .Domain.Public}}The images are declared public: other runs on the same images keep budgets of
-their own, and what they spent adds to this run's.
-{{else if .Domain.Overdrawn}}The data domain is **overdrawn**: a cluster was restored from a checkpoint, and the
-steps that its lost ledger may have recorded cost more than the domain's budget allowed. The total that
-the domain's runs spent is in 'dploda domain show {{.Domain.Domain}}'.
-{{else}}Every other run that this ledger allows on the same images is charged to the same data domain, even a trial
-of settings or a run under another name. All these runs together stay within its ε = {{printf "%g" .Domain.Limit}} at δ = {{printf "%g" .Domain.Delta}}.
-Any ε that another ledger has spent on these images comes on top. If the owner has raised the budget
-since this statement was written, a newer export of the ledger shows that.
-{{end}}{{if .DataPublic}}
-The accuracies in report.json were measured exactly, on real images{{if not .Direct}} and with classifiers trained on real images{{end}}:
-those figures are not covered.
-{{end}}
 ## Check it
+
+Ask the owner of the images for an export of the ledger. They have it as private/ledger.export in the run's folder, or can make one with
+'dploda ledger export'. Then run this command, on any machine:
 
     dploda ledger verify privacy.json --ledger ledger.export
 
-This command recomputes every figure above from the exported ledger, on any machine, and checks
-the hashes of the model's files. The export is in the run's private folder; on a cluster, get it with
-'dploda ledger export'. The command does not read this text, so compare the figures that it prints with those above.`))
+privacy.json is the machine-readable form of this statement. The command recomputes its figures from the ledger, and checks
+the hashes of the model files. It does not read the text that you are reading now, so compare its output with the figures above.`))
 
 // Protected is what the promise is for, as the text calls it: "group" would be taken for
 // a group of people.
@@ -143,6 +159,9 @@ func (s *Statement) Protected() string {
 	return s.Unit
 }
 
+// HoldsOut reports that only a part of the declared units is trained on.
+func (s *Statement) HoldsOut() bool { return int64(s.DeclaredSize) > s.NominalSize }
+
 // InWords is what the statement promises, for a reader who does not know ε.
 func (s *Statement) InWords() string {
 	if s.Membership == nil {
@@ -152,19 +171,23 @@ func (s *Statement) InWords() string {
 	if s.Adjacency == ledger.ReplaceOne.String() {
 		question += ", rather than another one in its place"
 	}
-	return fmt.Sprintf("someone who has this folder, and even knows all the other images, wants to tell whether one %s %s. "+
-		"The best possible test %s. A blind guess would detect it exactly as often as it raises a false alarm. "+
-		"This hides only the presence of one %[1]s: what many people in the data have in common can still show.", s.Protected(), question, s.Membership)
+	var b strings.Builder
+	fmt.Fprintf(&b, "Suppose that an attacker has this folder and knows all the other images, and tests whether one particular %s %s.", s.Protected(), question)
+	for _, bound := range s.Membership {
+		fmt.Fprintf(&b, " A test with a false-positive rate of %s has a true-positive rate of at most %s.", bound.Accused(), bound.Found())
+	}
+	b.WriteString(" For a blind guess, the two rates would be equal. These bounds are for this run alone. " +
+		"The guarantee hides individuals, so the results can still show patterns that many people in the data share.")
+	return b.String()
 }
 
-// Definition is what (ε, δ) means, in one sentence.
+// Definition is what (ε, δ) means.
 func (s *Statement) Definition() string {
-	change := "been absent from the data (or been added)"
+	change := "adding or removing any single %s"
 	if s.Adjacency == ledger.ReplaceOne.String() {
-		change = "been exchanged for any other"
+		change = "replacing any single %s by another"
 	}
-	return fmt.Sprintf("had any single %s %s, the probability of anything that is computed from this folder "+
-		"would have changed by at most the factor e^ε, plus δ.", s.Protected(), change)
+	return fmt.Sprintf("The guarantee means that "+change+" can raise the probability of any result from p to at most e^ε·p + δ.", s.Protected())
 }
 
 // UnitInWords says whom the promise protects.
@@ -198,7 +221,7 @@ func (s *Statement) Assumptions() (all []string) {
 
 // InShort is the promise for a page about something else, in Markdown.
 func (s *Statement) InShort() string {
-	text := fmt.Sprintf("(ε, δ)-differentially private with **ε = %s** at **δ = %g**.\n%s\nIn words: %s", Up(s.EpsilonGranted), s.Delta, s.UnitInWords(), s.InWords())
+	text := fmt.Sprintf("(ε, δ)-differentially private with **ε = %s** at **δ = %g**.\n%s\n%s", Up(s.EpsilonGranted), s.Delta, s.UnitInWords(), s.InWords())
 	for _, assumption := range s.Assumptions() {
 		text += "\nThe guarantee " + assumption + "."
 	}

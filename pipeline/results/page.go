@@ -143,6 +143,9 @@ func (p page) Classless() bool {
 	return len(p.Labels) > 0 && !p.Labels.HasClass() || p.Gallery != nil && p.Gallery.Kinds != nil && len(p.Gallery.Classes) == 1
 }
 
+// Grouped reports that a unit may have several images. In test mode no statement tells.
+func (p page) Grouped() bool { return p.Statement == nil || p.Statement.Unit != "image" }
+
 // Usefulness is the headline figure in a few words.
 func (p page) Usefulness() string {
 	switch s := p.Score; {

@@ -180,7 +180,7 @@ func (r *Report) Training() string {
 
 // Summary is the report for a terminal.
 func (r *Report) Summary(runDir string) string {
-	return r.SharedSummary(runDir) + fmt.Sprintf(section.SummaryLine, "keep to yourself", runDir+"/private")
+	return r.SharedSummary(runDir) + fmt.Sprintf(section.SummaryLine, "keep private", runDir+"/private")
 }
 
 // SharedSummary is Summary for a folder that holds share/ alone, as fetched from a cluster.
@@ -249,7 +249,7 @@ func (r *Report) SharedSummary(runDir string) string {
 		line("survived", "%s", h.Survived())
 	}
 	if !r.Direct && r.Failure == nil {
-		line("more images, at no ε", "dploda sample --run %s --n 10000 --out more", terminal.Quote(runDir))
+		line("to draw more (costs no ε)", "dploda sample --run %s --n 10000 --out more", terminal.Quote(runDir))
 	}
 	line("to share", "%s", runDir+"/share")
 	if f := r.Frechet; f != nil {

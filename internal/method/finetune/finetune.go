@@ -48,7 +48,11 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 		return nil, err
 	}
 	dim, err := s.Dim(r.Base.Config)
-	return &finetune{run: r, adapter: s, startRows: rows, Info: phase.Info{Name: name, Mechanisms: []plan.Mechanism{{Phase: name, Dim: dim}}}}, err
+	info := phase.Info{
+		Name: name, Mechanisms: []plan.Mechanism{{Phase: name, Dim: dim}},
+		Note: "This phase fine-tunes the base model with DP-SGD. Any loss shown includes privacy noise, so it jumps about and may be negative.",
+	}
+	return &finetune{run: r, adapter: s, startRows: rows, Info: info}, err
 }
 
 func (p *finetune) List() (*device.OpList, error) {

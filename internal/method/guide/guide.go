@@ -78,7 +78,8 @@ func newGuide(r *phase.Run) *guide {
 	}
 	p.Info = phase.Info{
 		Name: name, Cheaper: "lower guide.share", File: File, Dispensable: true,
-		Releases: File + " holds each class's noised count, noised means of the private images' texture statistics and edge maps, and a classifier fitted to noised sums; these steer each synthetic image toward its class",
+		Note:     "This phase privately learns the typical features of each class, which will guide the drawing of the synthetic images.",
+		Releases: File + " holds each class's noised count, and the noised means of its texture statistics and edge maps. It also holds a classifier fitted to noised sums. These are used to make each synthetic image look like its class",
 	}
 	p.mentionBlocks()
 	if len(r.Attributes) > 0 {

@@ -88,7 +88,8 @@ func (l Link) CohortSize() int { return l.Steering.Cohort }
 func (l Link) ClassCounts() []float32 { return l.texture().counts }
 
 func (l Link) Note() string {
-	return "The images were steered toward their classes by differentially private " + l.statistics() + " and a private classifier, and may be easier to classify than real ones."
+	return "The guide is a model of what each class looks like, fitted to the private images with differential privacy. It consists of " + l.statistics() + " and a linear classifier. " +
+		"The pixels of each synthetic image were optimised (steered) to match the guide. This may make synthetic images easier to classify than real ones."
 }
 
 func (l Link) Export(g *sampler.Generator) sampler.Export {

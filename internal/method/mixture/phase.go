@@ -94,11 +94,12 @@ func calibrate(r *phase.Run, epsilon, signal float64) (phase.Phase, error) {
 	m, err := r.Subsampled(name, epsilon, len(s.schedule()), batch, func(float64) int { return s.dim() })
 	p.Info = phase.Info{
 		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower mixture.share", File: File,
-		Releases: File + " holds a Gaussian mixture of the private images' " + s.subject() +
-			": noised means for each component and each class, noised covariances, and each component's noised share of each class. Each synthetic image starts from a sample of this mixture",
+		Note: "This phase privately fits a Gaussian mixture, which gives the synthetic images their layout and colours.",
+		Releases: File + " holds a Gaussian mixture that was fitted to " + s.subject() +
+			" of the private images. Its means, covariances and weights are all computed from noised sums. Each synthetic image starts as a random draw from this mixture",
 	}
 	if s.Findings {
-		p.Releases += ". It also holds the noised mean appearance and place of each class's most telling region"
+		p.Releases += ". The file also holds the noised mean appearance and position of the patch that best distinguishes each class"
 	}
 	if s.hasBlobs() {
 		p.Releases += ", and the noised mean pixels, places, size and contrast of a spot that tells a class"
@@ -126,7 +127,8 @@ func (f *fit) Starts() (draw func(class, ordinal int, random *draws.Stream) []fl
 }
 
 func (p *mixturePhase) Report(_ context.Context, o *phase.Outcome) (section.Section, error) {
-	summary := "Each synthetic image starts as a random draw from a model that was fitted to the private images with differential privacy. That model is " + p.spec.String() + "."
+	summary := "Each synthetic image starts as a random draw from a Gaussian mixture model, which gives it a rough layout and colours. " +
+		"The model was fitted to " + p.spec.subject() + " of the private images, with differential privacy."
 	return o.Summarise(summary), nil
 }
 

@@ -77,13 +77,17 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	}
 	m.Parallel = b.parallel
 	p.Info = phase.Info{Name: "score", Mechanisms: []plan.Mechanism{m}, Epsilon: b.epsilon, Cheaper: "lower score.epsilon", TestImages: c.TestImages}
+	p.Note = "This phase tests the classifier on real images that were not used in training."
+	if b.parallel {
+		p.Note += " Each image is used either for training or for this test, so the ε of the test is not added to the ε of training."
+	}
 	if c.TestImages {
 		p.Releases = "the score counted the data folder's test images, which ε covers like the training images; that the folder has enough of them is a setting, declared public"
 		if b.parallel {
 			p.Releases += ". An image that is among both the training and the test images counts as two"
 		}
 	} else {
-		p.HoldOut, p.Releases = c.HeldOut, "a hash of each unit's own images alone decided whether that unit was held out of training to test the classifier"
+		p.HoldOut, p.Releases = c.HeldOut, "some units were held out of training to test the classifier. Each unit was assigned to training or testing by a hash of its own pixels"
 	}
 	if r.Spec.SharesScore() {
 		p.Releases += ". The score's counts were added to those of the other sites, and only their total was released"
@@ -104,7 +108,7 @@ func (p *score) Task(m plan.Mechanism, w *phase.Worker) (phase.Task, error) {
 
 func (p *score) Forecast() (f phase.Forecast) {
 	if p.Mechanisms[0].Parallel {
-		f.Summary = "score: in parallel with training: this accuracy test reads only held-out data, so it can use nearly the run's whole ε and takes none from the other phases (score.epsilon is not used)"
+		f.Summary = "score: the accuracy test reads only held-out data, so it takes no ε from training, and score.epsilon is not used"
 	} else if p.run.Spec.Score.Parallel {
 		f.Notes = []string{"despite score.parallel the score is composed in sequence, so it takes score.epsilon out of the run's budget, because " + p.run.Spec.ParallelObstacle()}
 	}
@@ -131,7 +135,7 @@ func (p *score) classNote() string {
 		return fmt.Sprintf("the score is measured on the folder's test images, where a class needs about %.0f %s for its recall to be measured", noise.ByClass.MinUnits(), p.run.Counted())
 	}
 	points := 100 * noise.Noise / float64(n)
-	text := fmt.Sprintf("accuracy will be measured on about %s held-out %s; privacy noise moves the result by up to %.2g points (one standard deviation), and a class needs about %.0f held-out %[2]s for its recall to be measured",
+	text := fmt.Sprintf("accuracy will be measured on about %s %s that are held out of training. The privacy noise in that accuracy has a standard deviation of up to %.2g percentage points. Recall is reported only for classes with at least about %.0f held-out %[2]s",
 		terminal.Grouped(n), p.run.Counted(), points, noise.ByClass.MinUnits())
 	if points > maxNoise {
 		text = "WARNING: " + text + ": raise score.held_out"
@@ -171,7 +175,7 @@ func unused(r *phase.Run) string {
 		return "nothing will be measured on real images, because evaluate.classifiers is empty"
 	}
 	return fmt.Sprintf("nothing will be measured on real images, because the config has no section score, which at this ε needs about %.0f %s or more; "+
-		"after the run, their owner can get exact figures with 'dploda accuracy', outside ε",
+		"after the run, their owner can get exact figures with 'dploda accuracy', which ε does not cover",
 		phase.TwoDigitsUp(fewestUnits(r, inParallel(r).sigma(r))/mostHeldOut(r.Spec.Sites != nil)), r.Counted())
 }
 

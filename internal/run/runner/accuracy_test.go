@@ -23,7 +23,7 @@ func TestTheScoreAgreesWithTheOwnersExactAccuracy(t *testing.T) {
 	before := filesUnder(t, o.Out)
 	measured, err := exact.Measure(t.Context(), spec, finishedIn(o), nil)
 	must(t, err)
-	if names := differing(before, filesUnder(t, o.Out)); len(names) > 0 || !strings.Contains(measured.Text(), "outside ε") || !strings.Contains(measured.TestedOn, "held out") {
+	if names := differing(before, filesUnder(t, o.Out)); len(names) > 0 || !strings.Contains(measured.Text(), "ε does not cover them") || !strings.Contains(measured.TestedOn, "held out") {
 		t.Errorf("%v changed, and the owner reads\n%s", names, measured.Text())
 	}
 	if right := measured.Right * float64(measured.Images); math.Abs(report.Score.Right-right) > 20 {

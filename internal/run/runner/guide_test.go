@@ -32,7 +32,7 @@ func TestAGuideIsChargedAndSteersWhereverItIsSampled(t *testing.T) {
 		t.Error("'sample' gives other images than the run")
 	}
 	for _, folder := range []string{share, again.Out} {
-		if !bytes.Contains(fileOf(t, folder, "README.md"), []byte("were steered")) {
+		if !bytes.Contains(fileOf(t, folder, "README.md"), []byte("(steered)")) {
 			t.Errorf("the card in %s does not say that the images were steered", folder)
 		}
 	}

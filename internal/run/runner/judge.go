@@ -112,7 +112,7 @@ func (j *judge) planTrainings(ctx context.Context, before dataset.Dataset) (*tra
 		return planned, j.planBaselines(ctx, before, planned)
 	}
 	if !j.Spec.Data.Public {
-		j.obs.Note("the data are private: no exact accuracy on real images is computed")
+		j.obs.Note("the images are private, so the report gives no exact accuracy on them")
 	}
 	return planned, nil
 }

@@ -78,7 +78,7 @@ func (w *watcher) begin(p coordinator.Progress) {
 	w.obs.Stage(p.Phase)
 	for _, own := range w.Phases {
 		if i := own.About(); i.Note != "" && i.Mechanisms[0].Phase == p.Phase && p.Step < p.Steps {
-			w.obs.Note(i.Note)
+			w.obs.Note("  " + i.Note)
 		}
 	}
 }

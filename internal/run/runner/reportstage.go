@@ -42,7 +42,7 @@ func reportStage(ctx context.Context, w workspace, workers *workerPool, in repor
 
 func writeReport(ctx context.Context, w workspace, d *dispatcher, in reportInputs) (*results.Report, error) {
 	s, e := in.samples, in.evaluation
-	w.obs.Stage("collect each phase's results")
+	w.obs.Stage("collect the results")
 	stopClock := w.timings.Measure(rundir.StageReport)
 	view, err := in.ledger.read(ctx)
 	if err != nil {

@@ -152,8 +152,8 @@ func TestStatementNamesEarlierRuns(t *testing.T) {
 		must(t, err)
 		text, err := os.ReadFile(r.folder.Share("PRIVACY.md"))
 		must(t, err)
-		if !slices.Equal(s.EarlierAdapters, want) || strings.Contains(string(text), "the run began from public values") != (len(want) == 0) ||
-			strings.Contains(string(text), "noised sums and from public\ndata alone") != (len(want) == 0) {
+		if !slices.Equal(s.EarlierAdapters, want) || strings.Contains(string(text), "in the base model | none |") != (len(want) == 0) ||
+			strings.Contains(string(text), "and from public\ndata.") != (len(want) == 0) {
 			t.Errorf("on a base of %s the earlier adapters are %q:\n%s", made, s.EarlierAdapters, text)
 		}
 	}

@@ -53,7 +53,7 @@ func (a Accuracy) MarshalJSON() ([]byte, error) {
 	return json.Marshal(plain(a))
 }
 
-const accuracyNotice = "These figures are exact and outside ε: keep them as private as the images. " +
+const accuracyNotice = "These figures are exact, and ε does not cover them: keep them as private as the images. " +
 	"Choosing settings by them, or which run to share, is not covered by ε either."
 
 // Measure measures the finished run of this config in opts.Out, for the owner of its images.

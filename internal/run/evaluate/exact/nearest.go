@@ -30,7 +30,7 @@ type Nearest struct {
 	*nearest.Comparison
 }
 
-const nearestNotice = "The page shows real images, and these figures are exact and outside ε: keep both private. " +
+const nearestNotice = "The page shows real images, and ε does not cover these exact figures: keep both private. " +
 	"Do not remove synthetic images because of them: the gaps would reveal the real ones."
 
 // FindNearest writes private/nearest.html for the finished run of this config in opts.Out. samples is

@@ -203,7 +203,7 @@ func Prepare(run *phase.Run, folder string, obs watch.Observer) (_ dataset.Datas
 // Summary formats the result for a terminal.
 func (r *Result) Summary() string {
 	return fmt.Sprintf("%s: trained for %s on %s, and gets %.1f %% of them right. It cost no ε.\n"+
-		"The run's score is not of this classifier. The owner of the images can measure it, outside ε:\n  dploda accuracy --run %s --classifier %s\n",
+		"The run's score is not of this classifier. The owner of the images can measure it exactly, but ε does not cover that figure:\n  dploda accuracy --run %s --classifier %s\n",
 		r.File, terminal.Count(r.Epochs, "epoch"), terminal.Count(r.TrainedImages, "synthetic image"), 100**r.Fit,
 		terminal.Quote(cmp.Or(r.run, "RUN")), terminal.Quote(r.File))
 }

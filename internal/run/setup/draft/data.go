@@ -220,10 +220,10 @@ func (d *Draft) Owner() string {
 	var b strings.Builder
 	f, whose := d.Found, ""
 	if !d.Spec.Data.Public {
-		whose = ", for the owner of the images alone (these counts are private, and are not in the config)"
+		whose = " (the counts below are exact, so keep them private; they are not written to the config)"
 	}
 	fmt.Fprintf(&b, "%s%s:\n", f.Folder, whose)
-	fmt.Fprintf(&b, "  stored as kind %s: %s %s, %s held out in a test split\n", f.Kind, terminal.Count(f.Images, "image"), f.Labelling(), terminal.Grouped(f.TestImages))
+	fmt.Fprintf(&b, "  format %q: %s %s, and %s\n", f.Kind, terminal.Count(f.Images, "image"), f.Labelling(), terminal.Count(f.TestImages, "separate test image"))
 	for _, line := range f.Lines() {
 		fmt.Fprintf(&b, "  read as: %s\n", line)
 	}
@@ -231,7 +231,7 @@ func (d *Draft) Owner() string {
 		b.WriteString("  the config makes the names, values and bins of these labels public\n")
 	}
 	if !d.Spec.Data.Public && f.HasClasses() {
-		fmt.Fprintf(&b, "  the names of the classes, which the config makes public: %s\n", strings.Join(f.Classes, ", "))
+		fmt.Fprintf(&b, "  these class names will be published with the results: %s\n", strings.Join(f.Classes, ", "))
 	}
 	if a := f.Annotations; a != nil {
 		fmt.Fprintf(&b, "  the categories%s: %s\n", map[bool]string{false: ", whose names the config makes public"}[d.Spec.Data.Public], a.Tally())

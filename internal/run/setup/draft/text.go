@@ -195,11 +195,11 @@ func verdictOf(row forecast.Row) string {
 
 func (d *Draft) next(path, verdict string, register bool, run string) string {
 	var b strings.Builder
-	model, images := "base "+cmp.Or(d.BaseName, d.Spec.Base), "the synthetic images"
+	model, images := "it fine-tunes the base model "+cmp.Or(d.BaseName, d.Spec.Base), "the synthetic images"
 	if !d.Spec.HasBase() {
-		model, images = "a direct classifier", "its images"
+		model, images = "it trains a direct classifier", "its images"
 	}
-	fmt.Fprintf(&b, "wrote %s: %s, nominal %s (the number that you declared)\n", path, model, (&phase.Run{Spec: d.Spec}).Units(d.Spec.Data.NominalSize))
+	fmt.Fprintf(&b, "wrote %s: %s, with settings for the %s that you declared\n", path, model, (&phase.Run{Spec: d.Spec}).Units(d.Spec.Data.NominalSize))
 	if i := d.Image; i[0] > 0 {
 		fmt.Fprintf(&b, "%s will be %s, %dx%d (height x width)\n", images, map[int]string{1: "grey", 3: "in colour"}[i[0]], i[1], i[2])
 	}
@@ -209,7 +209,7 @@ func (d *Draft) next(path, verdict string, register bool, run string) string {
 	}
 	b.WriteString("\nRead the config, then:\n\n")
 	if register && !d.Spec.Data.Public {
-		fmt.Fprintf(&b, "  %s    # once: sets the budget of all runs on these images; this run takes the whole budget\n", admission.Registration(d.Spec))
+		fmt.Fprintf(&b, "  %s    # do this once: it sets the total budget for all runs on these images. With these values, one run uses all of it\n", admission.Registration(d.Spec))
 	}
 	quoted := terminal.Quote(path)
 	fmt.Fprintf(&b, "  dploda plan %s    # forecasts noise, time and memory, and spends nothing\n", quoted)

@@ -71,7 +71,7 @@ func judgeNoise(r *runplan.Plan, n Noise) (verdict, advice string) {
 }
 
 // unknowable ends a verdict that could be taken for a promise.
-const unknowable = ". This judges the noise alone: small details, such as lesions or lettering, may be lost at any ε"
+const unknowable = ". Even with little noise, the synthetic images may lack small details, such as lesions or lettering"
 
 // The effective size of a class below which plan warns, and from which there is little noise.
 // Source: the accuracy against units of tools/suite.py.
@@ -89,7 +89,7 @@ func judgeClasses(r *runplan.Plan, signal float64) (verdict, advice string) {
 	case Weak:
 		return Weak, fmt.Sprintf("expect coarse images, from which a classifier learns less: at ε %g you need about %s for the noise to be small", epsilon, needed(goodSignal))
 	}
-	return Good, "the noise is small in a class of average size, but affects smaller classes more" + unknowable
+	return Good, "the privacy noise is small for a class of average size; smaller classes are affected more" + unknowable
 }
 
 // JudgeClass is the verdict on a class of so many units. It is empty where no phase forecasts by class, and in a joint run.
@@ -104,7 +104,7 @@ func JudgeClass(r *runplan.Plan, units float64) (verdict, advice string) {
 	case Weak:
 		return Weak, fmt.Sprintf("expect coarse images of this class; a class needs about %s for the noise to be small", r.Units(roundUp(goodSignal/perUnit)))
 	}
-	return Good, "the noise is small in every class"
+	return Good, "every class has enough data for this ε"
 }
 
 func signalVerdict(signal float64) string {
@@ -127,7 +127,7 @@ func roundUp(x float64) int {
 const MinPerClass = 100
 
 // ConsiderDirect is for whoever is about to make images.
-const ConsiderDirect = "If a classifier is all you need, 'dploda init --method direct' trains one without making images, in a fraction of the time (docs/evaluation.md#the-direct-classifier). For example, on a public data set of blood cells at ε 10, its accuracy is 97.3 %."
+const ConsiderDirect = "If a classifier is all you need, 'dploda init --method direct' trains one without making images, in a fraction of the time (docs/evaluation.md#the-direct-classifier). In our benchmark on public images of blood cells, such a classifier reached 97.3 % at ε 10."
 
 // classSignal returns the ClassSignal of the phase that decides what the images show, or 0 if DP-SGD decides that.
 func classSignal(r *runplan.Plan) (signal float64) {

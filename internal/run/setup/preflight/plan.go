@@ -56,7 +56,7 @@ func (d Data) Noise() *problem.Problem {
 	median := weights[(len(weights)-1)/2] * float64(d.Units.Len()) / float64(folder.Units.Len())
 	if verdict, advice := forecast.JudgeClass(d.Plan, median); verdict == forecast.Noisy {
 		return noiseProblem("the noise exceeds what half of the classes can teach",
-			fmt.Sprintf("the median class has the equivalent of %.0f %s; %s", median, d.Plan.Counted(), advice))
+			fmt.Sprintf("the median class has %s; %s", classSize(d.Plan, median), advice))
 	}
 	return nil
 }
@@ -73,6 +73,15 @@ func (d Data) JudgeSmallestClass(r *runplan.Plan) (verdict, sentence string) {
 	if verdict == "" {
 		return "", ""
 	}
-	return verdict, fmt.Sprintf("the smallest class, %q, has the equivalent of %.0f %s; at ε %g: %s: %s",
-		d.Images.Classes()[slices.Index(weights, least)], least, r.Counted(), r.Spec.Privacy.Epsilon, forecast.Label(verdict), advice)
+	return verdict, fmt.Sprintf("the smallest class, %q, has %s; verdict at ε %g: %s (%s)",
+		d.Images.Classes()[slices.Index(weights, least)], classSize(r, least), r.Spec.Privacy.Epsilon, forecast.Label(verdict), advice)
+}
+
+// classSize says a class's weight in words. A unit with images of several classes is divided among them.
+func classSize(r *runplan.Plan, weight float64) string {
+	text := fmt.Sprintf("%.0f %s", weight, r.Counted())
+	if r.Spec.Data.Grouped() {
+		text += ", where a unit with several classes counts partly toward each"
+	}
+	return text
 }

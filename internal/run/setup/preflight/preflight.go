@@ -234,7 +234,7 @@ func (d Data) smallClasses() problem.Notes {
 	if d.Config.Grouped() {
 		unit = "unit"
 	}
-	return problem.Notes{problem.SmallClass.Errorf("WARNING: a class has fewer than %d %ss (%s), and a finished run proves, outside ε, that it is not empty: if that could tell of somebody, join it with another class, or set data.skip_checks: [%s]",
+	return problem.Notes{problem.SmallClass.Errorf("WARNING: a class has fewer than %d %ss (%s), and a finished run reveals that this class is not empty, which ε does not cover: if that could identify somebody, merge it with another class, or set data.skip_checks: [%s]",
 		smallClass, unit, names, config.CheckEmptyClass)}
 }
 
