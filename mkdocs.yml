@@ -75,7 +75,7 @@ nav:
       - reference/report.md
       - reference/models.md
       - reference/monitoring.md
-      - reference/nats.md
+      - reference/certificates.md
       - reference/vectors.md
       - reference/accounting.md
       - reference/versions.md

@@ -210,7 +210,7 @@ var allowedCalls = map[string]string{
 	`internal/run/evaluate/features: obs.Stage("train a classifier on the public images")`:                                        "of the making of features, on public images",
 	`internal/run/evaluate/features: obs.Progress(watch.Progress{Stage: "classifier", Done: done, Total: total, Unit: "steps"})`:  "of the making of features, on public images",
 	`internal/run/evaluate/features: obs.Note(fmt.Sprintf("epoch %d classifies %.1f %% of %d held-out public images rightly", trained.Epoch, 100*classifier.Accuracy(heldOut, predicted), heldOut.Len()))`: "of the making of features, on public images",
-	`internal/run/runner: w.obs.Note("  " + i.Note)`: noImages,
+	`internal/run/runner: w.obs.Note(" " + i.Note)`: noImages,
 
 	`internal/run/runner: p.obs.Stage("compute the images' latents")`: noImages,
 	`internal/run/pretraining: obs.Progress(progress)`:                "of a pre-training, on public images",
