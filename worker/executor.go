@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/dploda/dploda/internal/system/safeguard"
@@ -33,12 +34,15 @@ func (i *item) giveUp() {
 // the highest generation that was seen, so that a message of the past cannot
 // revive it. All its methods are called by the session's goroutine.
 type executor struct {
-	sound   func() error    // Options.Sound
-	values  context.Context // whose values the items see; it never ends, and may be nil
-	queue   []*item
-	running *item
-	cancel  context.CancelFunc
-	done    chan error
+	sound    func() error    // Options.Sound
+	values   context.Context // whose values the items see; it never ends, and may be nil
+	patience time.Duration   // Options.Patience
+	queue    []*item
+	running  *item
+	cancel   context.CancelFunc
+	done     chan error
+
+	computing atomic.Pointer[progress] // of the running item, while it computes; the heartbeats read it
 
 	term, generation uint64 // highest seen
 }
@@ -56,9 +60,15 @@ func (e *executor) next() {
 	e.running, e.queue = e.queue[0], e.queue[1:]
 	ctx, cancel := context.WithCancel(cmp.Or(e.values, context.Background()))
 	e.cancel = cancel
+	p := newProgress(ctx, e.patience)
+	if !e.running.share && !e.running.piece { // to load parameters gives no pulse, and all other workers wait for it
+		p.patience = min(p.patience, hangTime)
+	}
+	e.computing.Store(p)
 	do, done, sound := e.running.do, e.done, e.sound
 	go func() {
-		err := safeguard.Contain(func() error { return do(ctx) })
+		err := safeguard.Contain(func() error { return do(p.ctx) })
+		e.computing.Store(nil)
 		if err != nil && ctx.Err() == nil && sound != nil {
 			if lost := safeguard.Contain(sound); lost != nil {
 				err = fmt.Errorf("%w: %w", ErrDevice, lost)

@@ -27,7 +27,7 @@ func TestTheWordOfADeposedCoordinatorIsNotObeyed(t *testing.T) {
 	if !e.admit(5, 9) {
 		t.Error("an abort of a lower term was obeyed")
 	}
-	s := &session{executor: *e}
+	s := &session{executor: executor{term: e.term, generation: e.generation}}
 	s.ready, s.part.Term, s.part.Sequence = true, 5, 3
 	for _, p := range []*wire.Part{{Term: 5, Sequence: 2}, {Term: 4, Sequence: 9}} {
 		if err := s.receive(p); err != nil || s.part.Sequence != 3 { // an answer would need keys, and panic

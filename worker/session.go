@@ -184,8 +184,11 @@ func (s *session) takeJob(j *wire.Job) {
 func (s *session) startBeating(everyMillis uint32) {
 	s.beats.Go(func() {
 		for n := uint64(1); ; n++ {
-			b, err := s.keys.Beat.Seal(&wire.Heartbeat{Count: n})
-			if err != nil || s.beat.Publish(s.subjects.Beat(s.name, s.id), b) != nil {
+			err := s.sendBeat(&wire.Heartbeat{Count: n})
+			if err == nil && n%busyEvery == 0 && s.computing.Load().advancing() {
+				err = s.sendBeat(&wire.Busy{})
+			}
+			if err != nil {
 				return // serve sees the connection close
 			}
 			select {
@@ -195,6 +198,14 @@ func (s *session) startBeating(everyMillis uint32) {
 			}
 		}
 	})
+}
+
+func (s *session) sendBeat(m wire.Message) error {
+	b, err := s.keys.Beat.Seal(m)
+	if err != nil {
+		return err
+	}
+	return s.beat.Publish(s.subjects.Beat(s.name, s.id), b)
 }
 
 // serve is the one goroutine that owns the session's state.

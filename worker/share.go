@@ -173,6 +173,7 @@ func (s *session) compute(ctx context.Context, p *assignment) error {
 	if err := task.Accumulate(ctx, p.Step, p.DrawKey, p.IDs, sum); err != nil {
 		return err
 	}
+	s.computing.Store(nil) // a ring that waits for a lost chunk must miss its deadline
 	return s.reduce(ctx, p, sum)
 }
 

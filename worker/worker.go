@@ -33,6 +33,7 @@ type Task interface {
 	// Accumulate adds the contributions of the examples ids to sum, which comes
 	// zeroed with Dim+1 coordinates; the last counts contributions. It returns
 	// promptly when ctx is cancelled, and keeps no trace of the contributions.
+	// It may take any time, as long as it calls watch.Pulse.
 	Accumulate(ctx context.Context, step uint64, key [32]byte, ids []uint32, sum []int32) error
 }
 
@@ -94,6 +95,7 @@ type Options struct {
 	Turn, Left func()
 
 	JoinTimeout time.Duration // for an answer to the request to join; 0 means 10 s
+	Patience    time.Duration // a task that has not called watch.Pulse for so long hangs; 0 means 1 h
 	Logger      *slog.Logger  // nil drops all
 }
 
@@ -119,6 +121,9 @@ func (o Options) normalized() (Options, error) {
 	}
 	if o.JoinTimeout == 0 {
 		o.JoinTimeout = 10 * time.Second
+	}
+	if o.Patience == 0 {
+		o.Patience = time.Hour
 	}
 	for _, f := range []*func(){&o.Turn, &o.Left} {
 		if *f == nil {
@@ -184,7 +189,7 @@ func Run(ctx context.Context, o Options) error {
 
 // attend joins once and works until the session ends.
 func attend(ctx context.Context, o Options) (err error) {
-	s := &session{o: o, executor: executor{sound: o.Sound, values: context.WithoutCancel(ctx)}, subjects: wire.Subjects{Run: o.Connection.run}, name: o.Connection.Identity.Name, id: o.Sessions.Next()}
+	s := &session{o: o, executor: executor{sound: o.Sound, patience: o.Patience, values: context.WithoutCancel(ctx)}, subjects: wire.Subjects{Run: o.Connection.run}, name: o.Connection.Identity.Name, id: o.Sessions.Next()}
 	defer func() {
 		if hangs := s.close(); hangs != nil {
 			err = hangs

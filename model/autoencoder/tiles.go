@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/model/denoiser"
 )
 
@@ -158,7 +159,7 @@ func (h *half) run(ctx context.Context, n int, load, done func(i int, values []f
 	cut, result := make([]float32, h.tile(h.in).Len()), make([]float32, h.produced)
 	tiles := h.tiles()
 	for first := 0; first < n*tiles; first += h.lanes {
-		if err := ctx.Err(); err != nil {
+		if err := watch.Pulse(ctx); err != nil {
 			return err
 		}
 		live := min(h.lanes, n*tiles-first)

@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/system/watch"
 )
 
 // ErrNotNumbers says that no image comes of a network, whatever noise it begins with.
@@ -89,7 +90,7 @@ func (g *group) sample(ctx context.Context, requests []Request, out func(lane in
 // denoiseOnHost takes all steps of the lanes, and gives the device only the network's evaluations.
 func (g *group) denoiseOnHost(ctx context.Context, requests []Request) error {
 	for i := range g.lanes[0].steps {
-		if err := ctx.Err(); err != nil {
+		if err := watch.Pulse(ctx); err != nil {
 			return err
 		}
 		if err := g.predict(i, requests); err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/system/watch"
 )
 
 // noiseSeed draws the seed of a [device.Noise].
@@ -38,7 +39,7 @@ func (g *group) denoiseOnDevice(ctx context.Context, requests []Request) error {
 		return stream.SetInput(SampleInput, i, x)
 	})
 	for step := 0; err == nil && step < len(g.lanes[0].steps); step++ {
-		if err = ctx.Err(); err == nil {
+		if err = watch.Pulse(ctx); err == nil {
 			err = g.evaluateOnDevice(stream, step, requests, true)
 		}
 		if err == nil && g.s.Guidance != 0 {

@@ -55,7 +55,7 @@ type Options struct {
 	// a step fails, and after twice as long an idle worker is given another one's piece of
 	// work, too; 0 means 30 s.
 	StallTimeout time.Duration
-	StepTimeout  time.Duration // from Start to the first number of the sum; 0 means 1 h
+	StepTimeout  time.Duration // from Start to the first number of the sum, unless a rank still says wire.Busy; 0 means 1 h
 	Logger       *slog.Logger  // nil drops all
 
 	// Refused, if given, is why a worker may not join, nil if it may: for a bus that

@@ -210,6 +210,7 @@ func TestALameReceiverHoldsNobodyUp(t *testing.T) {
 	s.join("a")
 	o := s.options(worker.InProcess(s.server.Server, s.credentials("b")))
 	let := make(chan struct{})
+	o.Patience = time.Millisecond
 	o.NewTasks = func([]byte) (map[string]worker.Task, error) {
 		return map[string]worker.Task{"first": lame{let}}, nil
 	}
@@ -268,15 +269,4 @@ func (l lame) SetParameters([]byte) error { <-l.let; return nil }
 
 func (l lame) Accumulate(context.Context, uint64, [32]byte, []uint32, []int32) error {
 	return nil
-}
-
-// TestAStepHasADeadline: a share that never ends, of a worker that is alive.
-func TestAStepHasADeadline(t *testing.T) {
-	s := newSite(t, func(o *natsfleet.Options) { o.StepTimeout = 100 * time.Millisecond })
-	s.join("a")
-	s.release("first", 77, 4, 10)
-	s.start(1, assignment, map[string][]uint32{"a": {slow}})
-	if e := next[fleet.Failed](s); e != (fleet.Failed{Worker: "a", Generation: 1, Reason: "nothing of its sum arrived within 100ms"}) {
-		t.Errorf("got %+v", e)
-	}
 }

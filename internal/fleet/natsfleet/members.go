@@ -42,6 +42,7 @@ type member struct {
 	joined bool    // Joined was sent
 	failed string  // why it could not compute its last share, until it is given another
 	heard  time.Time
+	busy   time.Time // of its last wire.Busy
 
 	standby bool // see Fleet.share
 
@@ -350,8 +351,14 @@ func (f *Fleet) hearBeat(msg *nats.Msg) {
 	switch m := f.members[name]; {
 	case f.closed:
 	case m != nil && m.session == session:
-		if _, err := m.keys.Beat.Open(sealed); err == nil {
-			m.heard = time.Now()
+		said, err := m.keys.Beat.Open(sealed)
+		if err != nil {
+			return
+		}
+		m.heard = time.Now()
+		if _, ok := said.(*wire.Busy); ok {
+			m.busy, m.progress = m.heard, m.heard
+			f.works.queue.Advanced(name)
 		}
 	default: // a revived worker: it must learn that its session is over
 		f.refuse(name, session, true, "the coordinator had given this worker up")
@@ -391,7 +398,7 @@ func (f *Fleet) watchMembers(now time.Time) {
 	for _, m := range f.members {
 		switch {
 		case asleep:
-			m.heard, m.progress = now, now
+			m.heard, m.progress, m.busy = now, now, now
 		case now.Sub(m.heard) > f.o.BeatLimit:
 			f.drop(m, LostSilent, fmt.Sprintf("no heartbeat for %v", f.o.BeatLimit))
 		case m.transfer != nil && now.Sub(m.progress) > f.o.StallTimeout:

@@ -44,8 +44,8 @@ func (f *Fleet) hearShard(msg *nats.Msg) {
 }
 
 // watchStep ends a generation that does not come to an end by itself. Its first
-// number needs the whole computation of every rank; from then on the ring is
-// under way and only the network can take time.
+// number needs the whole computation of every rank, which may take any time while it
+// advances; from then on the ring is under way and only the network can take time.
 func (f *Fleet) watchStep(now time.Time) {
 	if f.step == nil {
 		return
@@ -56,6 +56,8 @@ func (f *Fleet) watchStep(now time.Time) {
 		limit, what = f.o.StallTimeout, "no fresh key"
 	case f.step.begun:
 		limit, what = f.o.StallTimeout, "no more of its sum"
+	case slices.ContainsFunc(f.step.ring, func(name string) bool { return now.Sub(f.members[name].busy) <= f.o.StallTimeout }):
+		return
 	}
 	if now.Sub(f.step.progress) <= limit {
 		return

@@ -17,8 +17,8 @@ import (
 // given up.
 const mostFailures = 3
 
-// mostRounds is how long a worker may be at a piece before that is a failure: a day, of which a
-// round is half a minute. To train a large classifier takes hours.
+// mostRounds is how long a worker may be at a piece without saying wire.Busy before that is a failure: a day,
+// of which a round is half a minute.
 const mostRounds = 24 * 60 * 2
 
 // works are the pieces of work under way.

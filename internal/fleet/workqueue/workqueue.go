@@ -12,7 +12,7 @@
 // Nobody can say how long a piece may take, and a worker whose device hangs is there
 // all the same. So what a worker is at for long a second one does, too, if nothing else
 // waits for it: the first answer counts, and either is right. No third one does, for
-// the piece may be what devices hang on. In the end a worker counts as one that has failed
+// the piece may be what devices hang on. In the end a worker that does not advance counts as one that has failed
 // at its piece, so that none waits for ever; its answer is still welcome.
 package workqueue
 
@@ -73,8 +73,10 @@ type work struct {
 	size   float64
 }
 
-// slow reports that a second worker may be given the piece. Of two rounds one was whole.
-func (w *work) slow() bool { return w.rounds >= 2 }
+// slowRounds is when a second worker may be given the piece. Of two rounds one was whole.
+const slowRounds = 2
+
+func (w *work) slow() bool { return w.rounds >= slowRounds }
 
 type piece struct {
 	order  uint64
@@ -139,6 +141,13 @@ func (q *Queue) Round() (out []Action) {
 		}
 	}
 	return append(out, q.Deal()...)
+}
+
+// Advanced says that a worker still computes. It may be slow, but its rounds toward a failure start again.
+func (q *Queue) Advanced(worker string) {
+	if w := q.busy[worker]; w != nil && !q.late(worker) {
+		w.rounds = min(w.rounds, slowRounds)
+	}
 }
 
 // Ready says that a worker may be given work. Saying it again changes nothing.

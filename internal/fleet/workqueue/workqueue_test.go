@@ -93,6 +93,17 @@ func TestTranscripts(t *testing.T) {
 			{"b", ready("b"), "1 to b beside a"}, {"b fails", fails("b", 1), ""}, {"c", ready("c"), "1 to c beside a"}, {"c fails", fails("c", 1), ""},
 			{"d", ready("d"), "1 to d beside a"}, {"d fails", fails("d", 1), ""}, {"a is done", done("a", 1), "1 is over"},
 		},
+		"a worker that advances never fails": {
+			{"a", ready("a"), ""}, {"b", ready("b"), ""}, {"1", add(1), "1 to a"}, {"a fails", fails("a", 1), "1 to b"},
+			{"a long time", func(q *Queue) (out []Action) {
+				for range 3 * tooLong {
+					q.Advanced("b")
+					out = append(out, q.Round()...)
+				}
+				return out
+			}, ""},
+			{"then it hangs", long, "1 to a"},
+		},
 		"one hangs and the other has failed": {
 			{"a", ready("a"), ""}, {"b", ready("b"), ""}, {"1", add(1), "1 to a"}, {"a fails", fails("a", 1), "1 to b"},
 			{"a long time", long, "1 to a"}, {"a is done", done("a", 1), "1 is over, 1 back from b"},

@@ -182,6 +182,7 @@ var fields = map[string]map[string]string{
 		"Speed float64":   measured,
 	},
 	"internal/network/wire.Heartbeat": {"Count uint64": "counts heartbeats, which a clock sends"},
+	"internal/network/wire.Busy":      {},
 	"internal/network/wire.Failed": {
 		"Generation uint64": version,
 		"Reason string":     freeText,

@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/device/numeric/logistic"
 	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/internal/phase/statistics"
+	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/model/diffusion"
 )
 
@@ -135,7 +136,7 @@ func (o *optimizer) steer(ctx context.Context, cohorts []sampler.Cohort) error {
 			return err
 		})
 		for step := 0; step < o.gradients(o.pass.Pass) && err == nil; step++ {
-			if err = errors.Join(ctx.Err(), each(func(i int) error { return o.schedule(s, &loaded[i], step) })); err == nil {
+			if err = errors.Join(watch.Pulse(ctx), each(func(i int) error { return o.schedule(s, &loaded[i], step) })); err == nil {
 				err = s.Run()
 			}
 			if err == nil && o.regional != nil {

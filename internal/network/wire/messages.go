@@ -109,6 +109,10 @@ type Ack struct {
 // Heartbeat says that the process is alive.
 type Heartbeat struct{ Count uint64 }
 
+// Busy says that the worker computes and does not hang, so no deadline should end its work. It follows
+// some of the heartbeats, by the clock alone. Coordinators that do not know it ignore it there.
+type Busy struct{}
+
 // Failed says that a share could not be computed. Reason prints no values.
 type Failed struct {
 	Generation uint64
@@ -134,6 +138,7 @@ func (*Abort) messageType() messageType     { return typeAbort }
 func (*Part) messageType() messageType      { return typePart }
 func (*Ack) messageType() messageType       { return typeAck }
 func (*Heartbeat) messageType() messageType { return typeHeartbeat }
+func (*Busy) messageType() messageType      { return typeBusy }
 func (*Failed) messageType() messageType    { return typeFailed }
 func (*Leave) messageType() messageType     { return typeLeave }
 func (*Refuse) messageType() messageType    { return typeRefuse }
@@ -232,6 +237,8 @@ func (m *Ack) code(c *codec) {
 }
 
 func (m *Heartbeat) code(c *codec) { c.uint64("count", &m.Count) }
+
+func (*Busy) code(*codec) {}
 
 func (m *Failed) code(c *codec) {
 	c.uint64("generation", &m.Generation)

@@ -80,6 +80,7 @@ const (
 	typeAssignSegments // only for workers whose Program knows it
 	typeChallenge
 	typeProof
+	typeBusy
 )
 
 // Message is one of the control messages of this package.
@@ -112,6 +113,7 @@ var blanks = map[messageType]func() Message{
 	typeAssignSegments: func() Message { return &Assign{Segments: 1} }, // not 0, so that code reads it
 	typeChallenge:      func() Message { return new(Challenge) },
 	typeProof:          func() Message { return new(Proof) },
+	typeBusy:           func() Message { return new(Busy) },
 }
 
 // Encode returns m's one encoding, or an error that names the field which is

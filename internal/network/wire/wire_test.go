@@ -42,6 +42,7 @@ func examples() []Message {
 		&Assign{Phase: "finetune", Dim: 1000, Ring: []string{"a", "b", "c"}, Segments: 2, Prekey: 4, Previous: neighbour, Next: neighbour, Box: []byte("sealed")},
 		&Challenge{Nonce: [32]byte{17}, BeatEvery: 100, Inquiry: true, Body: []byte("images")},
 		&Proof{Nonce: [32]byte{17}, MAC: [32]byte{18}, Padding: [32]byte{19}, Reason: "no folder"},
+		&Busy{},
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/system/watch"
 )
 
 // maxShards is the number of partial sums that a gradient is split into, and
@@ -151,7 +152,7 @@ func (r *Runner) accumulate(ctx context.Context, s device.Stream, group, n int, 
 
 // fill sets all lanes of a stream for one group.
 func (r *Runner) fill(ctx context.Context, s device.Stream, group, n int, load Load, idle Idle) error {
-	if err := ctx.Err(); err != nil {
+	if err := watch.Pulse(ctx); err != nil {
 		return err
 	}
 	first, last := r.span(group, n)
@@ -194,7 +195,7 @@ func (r *Runner) each(ctx context.Context, n int, work func(s device.Stream, ite
 				if item >= n {
 					return nil
 				}
-				if err := ctx.Err(); err != nil {
+				if err := watch.Pulse(ctx); err != nil {
 					return err
 				}
 				if err := work(s, item); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/system/safeguard"
+	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/model/diffusion"
 )
 
@@ -67,7 +68,7 @@ func (e *Extractor) Extract(ctx context.Context, n int, read func(i int) Example
 	group.SetLimit(e.streams)
 	for first := 0; first < n; first += e.lanes {
 		group.Go(func() error {
-			if err := ctx.Err(); err != nil {
+			if err := watch.Pulse(ctx); err != nil {
 				return err
 			}
 			return safeguard.Contain(func() error {

@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/system/safeguard"
+	"github.com/dploda/dploda/internal/system/watch"
 )
 
 // Blocks is the task of a vector of disjoint blocks, of which an image adds to one or a few. A unit
@@ -64,7 +65,7 @@ func (b Blocks) add(ctx context.Context, ids []uint32, own []int32) error {
 	if b.Unit != nil {
 		return clip.AddVectors(own, ids, b.Mechanism, func(id uint32, dst *clip.Vector) error {
 			images, err := imagesOf(b.Units, id)
-			if err = cmp.Or(ctx.Err(), err); err == nil {
+			if err = cmp.Or(watch.Pulse(ctx), err); err == nil {
 				b.Unit(dst, images)
 			}
 			return err
@@ -72,7 +73,7 @@ func (b Blocks) add(ctx context.Context, ids []uint32, own []int32) error {
 	}
 	return clip.AddMeans(own, ids, b.Mechanism, func(id uint32, dst *clip.Vector) (int, error) {
 		images, err := imagesOf(b.Units, id)
-		if err = cmp.Or(ctx.Err(), err); err != nil {
+		if err = cmp.Or(watch.Pulse(ctx), err); err != nil {
 			return 0, err
 		}
 		for _, image := range images {

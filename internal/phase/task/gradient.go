@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/system/safeguard"
+	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/diffusion"
 )
@@ -184,11 +185,8 @@ func (g *Gradient) lendThreads() *device.Threads {
 // consume is one thread's part of a share.
 func (g *Gradient) consume(ctx context.Context, t *gradientThread, d *draws.Draws, groups <-chan []uint32) error {
 	for group := range groups {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
 		t.used = true
-		if err := g.group(t, d, group); err != nil {
+		if err := g.group(ctx, t, d, group); err != nil {
 			return err
 		}
 		t.count += int32(len(group))
@@ -197,10 +195,13 @@ func (g *Gradient) consume(ctx context.Context, t *gradientThread, d *draws.Draw
 }
 
 // group adds the contributions of the examples of one micro-batch to t.sum.
-func (g *Gradient) group(t *gradientThread, d *draws.Draws, ids []uint32) error {
+func (g *Gradient) group(ctx context.Context, t *gradientThread, d *draws.Draws, ids []uint32) error {
 	t.stream.ZeroGradient()
 	clear(t.losses)
 	for k := range g.Copies {
+		if err := watch.Pulse(ctx); err != nil {
+			return err
+		}
 		if err := device.EachLane(len(ids), max(1, g.Loaders), func(loader, lane int) error {
 			return g.load(t, d, loader, lane, ids[lane], k)
 		}); err != nil {

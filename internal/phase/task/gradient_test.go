@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/diffusion"
@@ -367,6 +368,16 @@ func (c *cancelling) Image(i int) []uint8 {
 		c.cancel()
 	}
 	return c.Dataset.Image(i)
+}
+
+// One pass of a large network can take minutes, so each must show that the worker does not hang.
+func TestEveryPassPulses(t *testing.T) {
+	g, n := newGradient(t, 1, 2)
+	pulses := 0
+	err := g.Accumulate(watch.WithPulse(t.Context(), func() { pulses++ }), 0, planKey, allIDs()[:6], make([]int32, n.mechanism.Dim+1))
+	if err != nil || pulses != 3*testCopies {
+		t.Errorf("%d pulses for 3 micro-batches of %d copies: %v", pulses, testCopies, err)
+	}
 }
 
 func TestEmptyShare(t *testing.T) {
