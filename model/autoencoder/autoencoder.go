@@ -27,6 +27,8 @@ type Autoencoder struct {
 	Config Config
 	Hash   string // sha256 over config and weights
 	Origin Origin
+	// Untiled computes every image in one piece, as the network's library does. Memory then grows with the image.
+	Untiled bool
 
 	params  []device.Param
 	tensors map[string][]float32
@@ -76,7 +78,7 @@ func fromTensors(c Config, tensors []safetensors.Tensor, o Origin) (a *Autoencod
 	if strings.ContainsFunc(o.PublicData, unicode.IsControl) {
 		return nil, fmt.Errorf("%s must be one line of text: the privacy statements of runs quote it", publicDataKey)
 	}
-	a = &Autoencoder{Config: c, Origin: o}
+	a = &Autoencoder{Config: c, Origin: o, Untiled: c.Class == MONAI}
 	if a.params, err = c.parameters(); err != nil {
 		return nil, err
 	}

@@ -232,14 +232,6 @@ func (c Config) checkTiny(half string, channels, blocks []int) error {
 // Factor is how many pixels of a side become one latent.
 func (c Config) Factor() int { return 1 << (max(len(c.Channels), len(c.EncoderBlocks)) - 1) }
 
-// attends reports whether there is attention, and how many values along a side one latent is at its finest level.
-func (c Config) attends() (finest int, ok bool) {
-	if i := slices.Index(c.monai.attends, true); i >= 0 {
-		return c.Factor() >> i, true
-	}
-	return 1, c.Attention || c.monai.encoderMiddle || c.monai.decoderMiddle
-}
-
 // unitRange reports whether the network's images go from 0 to 1, not from -1 to 1.
 func (c Config) unitRange() bool { return c.Class == Tiny || c.monai.unitRange }
 

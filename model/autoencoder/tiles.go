@@ -8,9 +8,9 @@ import (
 	"github.com/dploda/dploda/model/denoiser"
 )
 
-// Images with a longer side than tileSide pixels are computed in overlapping tiles, so that
-// memory does not grow with them. Where there is attention, a tile has at most attendedSide values
-// a side there, for its memory grows with the fourth power of that. Both are part of a latent's bits.
+// Unless an autoencoder is Untiled, images with a longer side than tileSide pixels are computed in overlapping
+// tiles, so that memory does not grow with them. Where there is attention, a tile has at most attendedSide latents
+// a side, for its memory grows with the fourth power of that. Both are part of a latent's bits.
 const (
 	tileSide     = 256
 	attendedSide = 64
@@ -80,6 +80,7 @@ type half struct {
 	produced      int // values of a tile's output; those beyond out's channels are not used
 	// streams has a place for each call that may be under way; nil until it is first needed.
 	streams chan device.Stream
+	threads *device.Threads // shared by the streams, of which memory may allow fewer
 }
 
 // The names of a half's input and output.
@@ -89,13 +90,16 @@ const (
 )
 
 // mostMemory bounds what the streams of a half take together on a processor or on one GPU, in bytes, if there are several:
-// fewer threads compute a large autoencoder.
+// the threads of a large autoencoder share fewer streams.
 const mostMemory = 4 << 30
 
 func (a *Autoencoder) newHalf(dev device.Device, threads int, latent device.Shape, in, out end, build func(graph, device.Value) device.Value) (*half, error) {
 	most := tileSide / a.Config.Factor()
-	if finest, ok := a.Config.attends(); ok {
-		most = min(most, max(attendedSide/finest, 1))
+	switch {
+	case a.Untiled:
+		most = MaxSide
+	case a.Config.Attention:
+		most = min(most, attendedSide)
 	}
 	h := &half{rows: newAxis(latent.H, most), columns: newAxis(latent.W, most), in: in, out: out, lanes: dev.Lanes()}
 	h.down, h.across = h.rows.weights(out.scale), h.columns.weights(out.scale)
@@ -112,7 +116,7 @@ func (a *Autoencoder) newHalf(dev device.Device, threads int, latent device.Shap
 	}
 	onEach := max(1, int(mostMemory/max(1, h.exe.Memory().ArenaPerStream)))
 	streams := max(1, min(dev.Streams(threads), len(device.Cards(dev))*onEach))
-	h.streams = make(chan device.Stream, streams)
+	h.streams, h.threads = make(chan device.Stream, streams), device.NewThreads(threads, streams)
 	for range streams {
 		h.streams <- nil
 	}
@@ -135,7 +139,7 @@ func (h *half) Memory() int64 {
 	return m.Weights + int64(cap(h.streams))*m.ArenaPerStream
 }
 
-// Streams is how many threads can compute at once.
+// Streams is how many calls can compute at once.
 func (h *half) Streams() int { return cap(h.streams) }
 
 // run computes n images in their order, on one stream: load fills in the input of one, and done
@@ -154,6 +158,7 @@ func (h *half) run(ctx context.Context, n int, load, done func(i int, values []f
 			return err
 		}
 		s = fresh
+		h.threads.Lend(s)
 	}
 	input, output := make([]float32, h.whole(h.in).Len()), make([]float32, h.whole(h.out).Len())
 	cut, result := make([]float32, h.tile(h.in).Len()), make([]float32, h.produced)

@@ -2,10 +2,14 @@ package autoencoder
 
 import (
 	"math"
+	"slices"
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/internal/device/cuda"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/model/denoiser"
 )
 
@@ -87,5 +91,45 @@ func TestTilesHaveNoSeams(t *testing.T) {
 	}
 	if whole, tiled := memory(tileSide), memory(MaxSide); tiled > whole {
 		t.Errorf("%d bytes at %d pixels, %d at %d", tiled, MaxSide, whole, tileSide)
+	}
+}
+
+// TestUntiledIsOnePiece where tiles would differ, since norms and attention see the whole image.
+func TestUntiledIsOnePiece(t *testing.T) {
+	a := load(t, "kl")
+	shape := device.Shape{C: a.Config.ImageChannels, H: 2 * a.Config.Factor(), W: MaxSide}
+	image := make([]float32, shape.Len())
+	a.Config.levels(image, randomPictures(1, shape)[0])
+	want := inOnePiece(t, a, shape, image, graph.encode)
+	for _, a.Untiled = range []bool{false, true} {
+		e, err := a.Encoder(choice.Current(), 3, shape)
+		must(t, err)
+		must(t, e.run(t.Context(), 1, func(_ int, dst []float32) { copy(dst, image) }, func(_ int, got []float32) {
+			if slices.Equal(got, want[:len(got)]) != a.Untiled {
+				t.Errorf("with Untiled %t, the latent is %.1e from that of one piece", a.Untiled, distance(got, want[:len(got)]))
+			}
+		}))
+	}
+}
+
+// TestStableDiffusionsAutoencoderFitsAGPU plans its memory at 512 pixels, without allocating it.
+func TestStableDiffusionsAutoencoderFitsAGPU(t *testing.T) {
+	testtier.Need(t, "plans the true size")
+	c := defaults(KL)
+	c.Channels, c.LayersPerBlock = []int{128, 256, 512, 512}, 2
+	for input, build := range map[device.Shape]func(graph, device.Value) device.Value{{C: 3, H: 512, W: 512}: graph.encode, {C: 4, H: 64, W: 64}: graph.decode} {
+		g := newGraph(c)
+		g.B.Output(tileOutput, build(g, g.B.Input(tileInput, input)))
+		list, err := g.B.Forward()
+		must(t, err)
+		onGPU, err := cuda.LeastMemory(list, cuda.Options{Precision: cuda.BFloat16, Lanes: choice.DefaultBatch})
+		must(t, err)
+		exe, err := cpu.New().Compile(list)
+		must(t, err)
+		onProcessor := exe.Memory().Weights + exe.Memory().ArenaPerStream
+		t.Logf("from %v: %d MB of a GPU, %d MB of a processor", input, onGPU/1e6, onProcessor/1e6)
+		if onGPU > 6e9 { // what fine-tuning leaves of 24 GB
+			t.Error("that is too much")
+		}
 	}
 }

@@ -44,8 +44,16 @@ func (b *Base) loadAutoencoder(place location) error {
 	if err != nil {
 		return fmt.Errorf("base %s works on the latents of an autoencoder that cannot be used: %w", b.Source, err)
 	}
+	// Runs on the other bases of diffusers have always had tiles, and keep their bytes.
+	prompted := b.Layout().PromptWidth > 0
+	a.Untiled = a.Untiled || prompted
 	if !place.traits {
 		f := a.Config.Factor()
+		if prompted {
+			if err := b.limitSize(f); err != nil {
+				return err
+			}
+		}
 		b.Traits.Image = [3]int{a.Config.ImageChannels, f * b.Layout().Height, f * b.Layout().Width}
 	} else if a.Hash != named {
 		return fmt.Errorf("%s is not the autoencoder on whose latents base %s was trained (sha256 %.12s…): bring that one back", place.coder, b.Source, named)
@@ -57,4 +65,18 @@ func (b *Base) loadAutoencoder(place location) error {
 		return fmt.Errorf("base %s: its network predicts %d channels, and the latents of %s have %d: they do not belong together", b.Source, b.Layout().OutChannels, place.coder, latent.C)
 	}
 	return nil
+}
+
+// limitSize gives a text-to-image network the largest size that an autoencoder takes, if its own is larger,
+// as the 768 pixels of Stable Diffusion 2.1 are. factor is the autoencoder's.
+func (b *Base) limitSize(factor int) error {
+	l := b.Layout()
+	most := autoencoder.MaxSide / factor / l.SideMultiple * l.SideMultiple
+	if max(l.Height, l.Width) <= most {
+		return nil
+	}
+	height, width := min(l.Height, most), min(l.Width, most)
+	b.Config = b.Config.Resized(height, width)
+	b.Notes = append(b.Notes, fmt.Sprintf("the base is for images of %dx%d pixels, and dploda draws at most %dx%d with it", factor*l.Height, factor*l.Width, factor*height, factor*width))
+	return b.Config.Validate()
 }

@@ -81,3 +81,22 @@ func TestATextToImageBaseTakesOtherSizes(t *testing.T) {
 		}
 	}
 }
+
+// Stable Diffusion 2.1 is published for 768 pixels.
+func TestATextToImageBaseForLargerImagesOpens(t *testing.T) {
+	folder, saved := t.TempDir(), t.TempDir()
+	must(t, os.CopyFS(folder, os.DirFS(prompted)))
+	path := filepath.Join(folder, "unet", "config.json")
+	config, err := os.ReadFile(path)
+	must(t, err)
+	must(t, os.WriteFile(path, bytes.Replace(config, []byte(`"sample_size": 4`), []byte(`"sample_size": 384`), 1), 0o644))
+	b, err := Load(folder)
+	if must(t, err); b.Traits.Image != [3]int{3, 512, 512} || !strings.Contains(strings.Join(b.Notes, " "), "768x768") {
+		t.Errorf("it takes %v, with the notes %q", b.Traits.Image, b.Notes)
+	}
+	must(t, b.Save(saved))
+	again, err := Load(saved)
+	if must(t, err); again.Hash != b.Hash || !again.Autoencoder.Untiled {
+		t.Error("saved, it is another base")
+	}
+}

@@ -44,11 +44,11 @@ SMALL: dict[str, dict[str, Any]] = {
         "text": {"hidden_size": 32, "intermediate_size": 48, "num_hidden_layers": 1, "num_attention_heads": 4, "hidden_act": "gelu"},
         "prediction_type": "v_prediction", "pad": "!", "as_published": True,
     },
-    "odd": {
-        "unet": {"sample_size": (4, 8), "block_out_channels": (6, 9, 12), "layers_per_block": (1, 2, 1), "attention_head_dim": (1, 3, 2), "norm_num_groups": 3, "cross_attention_dim": 10,
+    "odd": {  # 512 pixels wide, where other bases' latents are decoded in tiles
+        "unet": {"sample_size": (4, 64), "block_out_channels": (6, 9, 12), "layers_per_block": (1, 2, 1), "attention_head_dim": (1, 3, 2), "norm_num_groups": 3, "cross_attention_dim": 10,
                  "down_block_types": ("DownBlock2D", CROSS_DOWN, "DownBlock2D"), "up_block_types": (CROSS_UP, "UpBlock2D", CROSS_UP), "transformer_layers_per_block": (2, 1, 1),
                  "downsample_padding": 0, "flip_sin_to_cos": False, "freq_shift": 1, "time_embedding_dim": 14, "norm_eps": 1e-3},
-        "text": {"hidden_size": 10, "intermediate_size": 7, "num_hidden_layers": 3, "num_attention_heads": 5, "max_position_embeddings": 13}, "tokens": 11,
+        "text": {"hidden_size": 10, "intermediate_size": 7, "num_hidden_layers": 3, "num_attention_heads": 5, "max_position_embeddings": 13}, "tokens": 11, "levels": 4,
     },
 }  # fmt: skip
 PUBLISHED: dict[str, dict[str, Any]] = {

@@ -34,11 +34,15 @@ func (e Encoding) Latents(ctx context.Context, images dataset.Dataset) (*autoenc
 	if err != nil {
 		return nil, err
 	}
+	how := "latents"
+	if a.Untiled {
+		how = "untiled latents"
+	}
 	const groupsEach = 4 // groups of lanes that each thread encodes between two barriers
 	values, err := e.Kept.Derive(e.Folder, images, dataset.Derivation{
 		// The name keys the cache. It has all that a latent's bits depend on, because an example's integers must not
 		// depend on which worker of a device type gets it, nor on what that worker has cached.
-		Name: fmt.Sprintf("latents by autoencoder %s on %s, contributions %d", a.Hash, e.Device.Kind(), task.Version),
+		Name: fmt.Sprintf("%s by autoencoder %s on %s, contributions %d", how, a.Hash, e.Device.Kind(), task.Version),
 		Size: encoder.Shape.Len(), AtOnce: groupsEach * encoder.Streams() * e.Device.Lanes(), Progress: e.Progress,
 		Compute: func(ids []int) ([][]float32, error) { return encoder.Encode(ctx, images, ids) },
 	})

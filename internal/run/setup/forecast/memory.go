@@ -91,7 +91,7 @@ func Memory(r *runplan.Plan, l *Latents) (int64, error) {
 		live = coordinatorMemory(r)
 	}
 	if l != nil {
-		worker = max(worker, l.EncoderBytes, l.DecoderBytes)
+		worker = max(worker, r.HostBytes(0)+max(l.EncoderBytes, l.DecoderBytes))
 		live += processes * l.MemoryBytes
 	}
 	live += int64(w.Count) * worker
