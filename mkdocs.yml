@@ -70,6 +70,12 @@ nav:
       - reference/commands.md
       - reference/config.md
       - reference/environment.md
+      - reference/inputs.md
+      - reference/checks.md
+      - reference/outputs.md
+      - reference/bases.md
+      - reference/devices.md
+      - reference/joint-runs.md
       - reference/thresholds.md
       - reference/labels.md
       - reference/report.md
