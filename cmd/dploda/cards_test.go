@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -111,4 +112,31 @@ func TestAMachineServesWithItsOtherGPUs(t *testing.T) {
 	if code := machine.strike(syscall.SIGTERM); code != 0 || !serves("0,2")() {
 		t.Errorf("exit code %d\n%s", code, machine.stderr.String())
 	}
+}
+
+// TestSeveralGPUsOfMachinesThatJoin: two machines with two GPUs each make the bytes of one GPU.
+func TestSeveralGPUsOfMachinesThatJoin(t *testing.T) {
+	threeGPUs(t)
+	t.Setenv("DPLODA_EMULATION_GPUS", "4")
+	const options = ",batch=8,precision=f32-simt"
+	config, _ := familyRun(t, "ADM")
+	folder, address := t.TempDir(), ownLoopback(7610)
+	in := func(names ...string) string { return filepath.Join(append([]string{folder}, names...)...) }
+	first := start(t, "cluster", "start", address, "--dir", in("first"), "--name", "first", "--no-worker")
+	if !first.until(func() bool { return strings.Contains(first.stdout.String(), "offline") }) {
+		t.Fatal(first.stderr.String())
+	}
+	invitations := regexp.MustCompile(`DPLODA_TOKEN=(\S+)`).FindAllStringSubmatch(succeed(t, "cluster", "invite", "--dir", in("first")), -1)
+	t.Setenv("DPLODA_TOKEN", invitations[len(invitations)-1][1]) // the workers'
+	for i, gpus := range []string{"0,1", "2,3"} {
+		name := fmt.Sprint("worker", i)
+		machine := start(t, "cluster", "join", address, "--dir", in(name), "--name", name, "--address", ownLoopback(7620+10*i), "--device", "cuda:"+gpus+options)
+		joined := regexp.MustCompile("part of the cluster.*GPUs " + gpus + ", Emulated")
+		if !machine.until(func() bool { return joined.MatchString(machine.stderr.String()) }) {
+			t.Fatal(machine.stderr.String())
+		}
+	}
+	succeed(t, "submit", config, "--wait", "--test-seed", "1", "--out", in("all"), "--cluster", address, "--identity", in("first", "operator"))
+	succeed(t, "run", config, "--out", in("one"), "--test-seed", "1", "--device", "cuda:0"+options)
+	sameFiles(t, in("all", "share"), in("one", "share"), "mixture.safetensors", "adapter.safetensors", "samples.npz")
 }
