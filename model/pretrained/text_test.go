@@ -82,15 +82,27 @@ func TestATextToImageBaseTakesOtherSizes(t *testing.T) {
 	}
 }
 
-// Stable Diffusion 2.1 is published for 768 pixels.
-func TestATextToImageBaseForLargerImagesOpens(t *testing.T) {
-	folder, saved := t.TempDir(), t.TempDir()
+// edited is a copy of the text-to-image base with one change in a component's config.
+func edited(t *testing.T, component, from, to string) (folder string) {
+	folder = t.TempDir()
 	must(t, os.CopyFS(folder, os.DirFS(prompted)))
-	path := filepath.Join(folder, "unet", "config.json")
+	path := filepath.Join(folder, component, "config.json")
 	config, err := os.ReadFile(path)
 	must(t, err)
-	must(t, os.WriteFile(path, bytes.Replace(config, []byte(`"sample_size": 4`), []byte(`"sample_size": 384`), 1), 0o644))
-	b, err := Load(folder)
+	must(t, os.WriteFile(path, bytes.Replace(config, []byte(from), []byte(to), 1), 0o644))
+	return folder
+}
+
+func TestAShiftThatDiffusersIgnoresIsRefused(t *testing.T) {
+	if _, err := Load(edited(t, "vae", `"shift_factor": null`, `"shift_factor": 0.5`)); err == nil || !strings.Contains(err.Error(), "shift_factor is 0.5") {
+		t.Error(err)
+	}
+}
+
+// Stable Diffusion 2.1 is published for 768 pixels.
+func TestATextToImageBaseForLargerImagesOpens(t *testing.T) {
+	saved := t.TempDir()
+	b, err := Load(edited(t, "unet", `"sample_size": 4`, `"sample_size": 384`))
 	if must(t, err); b.Traits.Image != [3]int{3, 512, 512} || !strings.Contains(strings.Join(b.Notes, " "), "768x768") {
 		t.Errorf("it takes %v, with the notes %q", b.Traits.Image, b.Notes)
 	}
