@@ -130,7 +130,7 @@ func (m *sharedModel) Exports() (exports []sampler.Export) {
 
 // unmergedFiles lists the run's files that the pipeline reads beside its network.
 func (m *sharedModel) unmergedFiles() (names []string) {
-	if nonlinear(m.adapter.Spec) {
+	if nonlinear(m.adapter.Spec) || m.subtracts() {
 		names = append(names, AdapterFile)
 	}
 	for _, e := range m.Exports() {
@@ -156,6 +156,18 @@ func (m *sharedModel) GuidanceScale() float64 { return 1 + m.Sample.Guidance }
 // nonlinear adapters cannot be merged into the base's weights.
 func nonlinear(s adapter.Spec) bool {
 	return s.Kind == adapter.LoDA && cmp.Or(s.Nonlinearity, adapter.Identity) != adapter.Identity
+}
+
+// adaptsSomeSteps reports whether the run's sampler takes steps outside the time range, with the base's own weights.
+func (m *sharedModel) adaptsSomeSteps() bool {
+	_, started := sampler.First[sampler.Starter](m.linked) // within the time range
+	return !started && (m.TimeRange[0] > 0 || m.TimeRange[1] < m.base.Traits.Timesteps)
+}
+
+// subtracts reports whether the pipeline must take merged adapters out again for such steps.
+func (m *sharedModel) subtracts() bool {
+	s := m.adapter.Spec
+	return (s.Kind == adapter.LoRA || s.Kind == adapter.LoDA) && !nonlinear(s) && m.adaptsSomeSteps()
 }
 
 // ownPipeline says whether diffusers' own pipelines can draw with the network: they give it
@@ -211,6 +223,8 @@ func pipelineIndex(b *pretrained.Base, run *sharedModel) map[string]any {
 		index["links"], index["chain"] = links, strings.Join(chain, " ")
 		if s := run.adapter.Spec; nonlinear(s) {
 			index["adapter"] = map[string]any{"scale": s.Alpha / float64(s.Rank), "nonlinearity": s.Nonlinearity, "time_range": run.TimeRange}
+		} else if run.subtracts() {
+			index["adapter"] = map[string]any{"scale": -s.Alpha / float64(s.Rank), "nonlinearity": adapter.Identity, "time_range": run.TimeRange, "merged": true}
 		}
 		index["guidance_scale"] = run.GuidanceScale()
 		if run.Sample.Autoguidance {

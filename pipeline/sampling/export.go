@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/format/rundir"
-	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/model/adapter"
@@ -72,8 +71,8 @@ func exporter(opts ExportOptions, report *ExportReport) (func(folder string) err
 	if err != nil {
 		return nil, err
 	}
-	_, started := sampler.First[sampler.Starter](m.linked) // within the time range
-	if t := m.TimeRange; opts.Format != ExportCheck && !nonlinear(m.adapter.Spec) && !started && (t[0] > 0 || t[1] < m.base.Traits.Timesteps) {
+	exact := opts.Format == ExportCheck || nonlinear(m.adapter.Spec) || opts.Format == ExportDiffusers && m.subtracts()
+	if t := m.TimeRange; !exact && m.adaptsSomeSteps() {
 		report.Notes = append(report.Notes, fmt.Sprintf("the run sampled with its adapters at timesteps %d to %d only, and outside with the base's own weights: "+
 			"this folder has them at all timesteps", t[0], t[1]-1))
 	}

@@ -86,8 +86,8 @@ func TestExportMerges(t *testing.T) {
 	for name, spec := range map[string]adapter.Spec{"lora": asLoRA, "full": asFull, "none": asNone, "identity": asPlain} {
 		r := tinyShare(t, spec, false)
 		folder, report := export(t, ExportDiffusers, r.files)
-		if noted := strings.Contains(strings.Join(report.Notes, "\n"), "with its adapters at timesteps 200 to 799 only"); noted == (name == "lora") {
-			t.Errorf("%s: the notes are %q; only lora's adapters are on at all times", name, report.Notes)
+		if noted := strings.Contains(strings.Join(report.Notes, "\n"), "with its adapters at timesteps 200 to 799 only"); noted == (name == "lora" || name == "identity") {
+			t.Errorf("%s: the notes are %q; only adapters can be taken out of the merged network again", name, report.Notes)
 		}
 		merged, err := pretrained.Load(folder)
 		if err != nil {

@@ -63,8 +63,10 @@ func exportAll(t *testing.T, base string) {
 	loda := shareOn(t, base, spec, false)
 	spec.Kind, spec.Nonlinearity = adapter.LoRA, adapter.Identity
 	lora := shareOn(t, base, spec, false)
+	spec.Kind = adapter.LoDA // merged as LoRA is, and for some timesteps only
+	linear := shareOn(t, base, spec, false)
 	to(ExportCheck, SharedFiles{Base: base}, "check")
-	for name, r := range map[string]*released{"loda": loda, "lora": lora} {
+	for name, r := range map[string]*released{"loda": loda, "lora": lora, "linear": linear} {
 		to(ExportCheck, r.files, name, "check")
 		to(ExportDiffusers, r.files, name, "pipeline")
 	}

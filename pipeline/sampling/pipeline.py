@@ -113,7 +113,7 @@ class DplodaPipeline(DiffusionPipeline):
         guidance_scale: Union[int, float] = 1,  # 1: no guidance
         id2label: Optional[dict] = None,  # diffusers compares these types, and does not know "dict | None"
         grey: bool = False,  # images are the mean of the network's three channels
-        adapter: Optional[dict] = None,  # ADAPTER lies beside this file: its scale, nonlinearity and time_range
+        adapter: Optional[dict] = None,  # ADAPTER lies beside this file: its scale, nonlinearity, time_range, and whether it is merged
         links: Optional[dict] = None,  # the settings of each further file
         chain: str = "",  # their names in order, with spaces between: diffusers takes a list for a component
         cohort: int = 1,  # so many images of a class are drawn together
@@ -174,11 +174,11 @@ class DplodaPipeline(DiffusionPipeline):
             (folder / name).write_bytes(content)
 
     def adapter_hooks(self) -> list[tuple[torch.nn.Module, Callable[..., torch.Tensor]]]:
-        """Each layer whose adapter could not be merged, with the hook that applies it."""
+        """Each adapted layer with the hook that adds its adapter, or that subtracts a merged one outside its time range."""
         if not (adapter := self.config.adapter):
             return []
         weights = {name.removeprefix(PREFIX): w.to(self._execution_device, self.unet.dtype) for name, w in load(self.files[ADAPTER]).items()}
-        nonlinearity = {"silu": F.silu, "relu": F.relu}[adapter["nonlinearity"]]
+        nonlinearity = {"silu": F.silu, "relu": F.relu, "identity": torch.nn.Identity()}[adapter["nonlinearity"]]
         layers = [name.removesuffix(".lora_A.weight") for name in weights if name.endswith(".lora_A.weight")]
         return [
             (self.unet.get_submodule(n), partial(loda, weights[n + ".lora_A.weight"], adapter["scale"] * weights[n + ".lora_B.weight"], nonlinearity))
@@ -257,7 +257,8 @@ class DplodaPipeline(DiffusionPipeline):
 
         def network(x: torch.Tensor, t: torch.Tensor, labels: torch.Tensor | None, adapted: bool = True) -> torch.Tensor:
             with ExitStack() as attached:
-                if adapted and hooks and (job.denoise or int(t) in range(*self.config.adapter["time_range"])):
+                adapter = self.config.adapter
+                if adapter and adapter.get("merged", False) != (adapted and bool(job.denoise or int(t) in range(*adapter["time_range"]))):
                     for layer, hook in hooks:
                         attached.enter_context(layer.register_forward_hook(hook))
                 if self.prompts is not None:

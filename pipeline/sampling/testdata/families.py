@@ -203,4 +203,5 @@ for name, base in BASES.items():
     check_peft(base, root / name / "lora")
     check_pipeline(root / name / "loda")
     check_pipeline(root / name / "lora")
+    check_pipeline(root / name / "linear")
 check_refusals(root / "refused")
