@@ -29,6 +29,7 @@ func (t *arm64) emit() {
 		t.transform(k)
 	}
 	t.summed()
+	t.strassen()
 	t.int8s()
 	t.flats()
 	t.gradients()

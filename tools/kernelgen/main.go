@@ -76,5 +76,6 @@ func (t *target) emit() {
 	t.peaks()
 	if t == avx2 {
 		t.chain() // of any level's machine
+		t.strassen()
 	}
 }

@@ -1,6 +1,9 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 // summed writes the kernels of kernel.SummedGradient.
 func (t *target) summed() {
@@ -11,6 +14,9 @@ func (t *target) summed() {
 	}
 	t.denseTiles("summed")
 	if t == avx2 {
+		for rows := 4; rows <= 6; rows++ {
+			t.summedProduct("summedPanel", rows, 1)
+		}
 		t.transpose()
 	}
 }
@@ -26,9 +32,10 @@ func (t *target) denseTiles(family string) {
 // loads two registers of the gradient, or one, and multiplies them by an input of each row.
 // R8 addresses a tile's inputs and R9 its results, AX and DX a run's inputs and gradients.
 // In the families int16Product and int16Added, both factors are pairs, and end with their step
-// sizes. The latter does without VNNI.
+// sizes. The latter does without VNNI. The family summedPanel takes adjacent lanes of the gradient and
+// jumps over needless prefetches, which leaves more of a core to the thread that shares it.
 func (t *target) summedProduct(family string, rows, groups int) {
-	quantized := family != "summed"
+	quantized, panel := strings.HasPrefix(family, "int16"), family == "summedPanel"
 	t.open(family, fmt.Sprintf("%s%dx%d", family, rows, groups), key{rows: rows, cols: groups})
 	n := groups * 64 / t.width // registers of a row
 	acc := func(i, j int) string { return t.v(i*n + j) }
@@ -63,8 +70,20 @@ func (t *target) summedProduct(family string, rows, groups int) {
 		t.p("ADDQ summedArgs_fetchStep(DI), R13")
 		park()
 	}
+	// fetch prefetches a run's lines at once, if any are left.
+	fetch := func(label string) {
+		t.p("DECQ summedArgs_fetches(DI)")
+		t.p("JLT %s", label)
+		for i := range 8 {
+			t.p("PREFETCHT2 %d(R13)", 64*i)
+		}
+		t.p("ADDQ summedArgs_fetchStep(DI), R13")
+		t.label(label)
+	}
 	t.p("MOVQ summedArgs_fetch(DI), R13")
-	park()
+	if !panel {
+		park()
+	}
 
 	t.label("tile")
 	t.p("MOVQ R9, AX")
@@ -87,11 +106,17 @@ func (t *target) summedProduct(family string, rows, groups int) {
 	t.p("MOVQ R8, R15")
 	t.p("MOVQ summedArgs_dy(DI), DX")
 	t.p("MOVQ summedArgs_runs(DI), CX")
+	adjacent := 0 // bytes between lanes, unless DX advances with each
+	if panel {
+		adjacent = 64
+	}
 	product := func(lane int) {
 		for j := range n {
-			t.p("VMOVUPS %s, %s", part(j, 0, "DX", "R10"), gradient(j))
+			t.p("VMOVUPS %s, %s", part(j, lane*adjacent, "DX", "R10"), gradient(j))
 		}
-		t.p("ADDQ summedArgs_dyLane(DI), DX")
+		if !panel {
+			t.p("ADDQ summedArgs_dyLane(DI), DX")
+		}
 		for i := range rows {
 			x := gradient(n + i%2)
 			t.p("VBROADCASTSS %d%s, %s", 4*lane, place("AX", i), x)
@@ -107,16 +132,23 @@ func (t *target) summedProduct(family string, rows, groups int) {
 	t.p("TESTQ CX, CX")
 	t.p("JZ tail")
 	t.label("run")
+	if panel {
+		fetch("runFetched")
+	}
 	for lane := range 16 {
 		if lane%2 == 0 && lane/2 < rows { // the next tile's inputs
 			t.p("PREFETCHT0 %s", place("R15", lane/2))
 		}
-		if lane%2 == 1 {
+		if lane%2 == 1 && !panel {
 			t.p("PREFETCHT2 %d(R13)", 64*(lane/2))
 		}
 		product(lane)
 	}
-	advance()
+	if panel {
+		t.p("ADDQ $%d, DX", 16*adjacent)
+	} else {
+		advance()
+	}
 	t.p("ADDQ summedArgs_xRun(DI), AX")
 	t.p("ADDQ summedArgs_xRun(DI), R15")
 	t.p("DECQ CX")
@@ -124,12 +156,19 @@ func (t *target) summedProduct(family string, rows, groups int) {
 	t.label("tail")
 	t.p("ADDQ summedArgs_tail(DI), CX")
 	t.p("JZ summed")
-	for i := range 8 {
-		t.p("PREFETCHT2 %d(R13)", 64*i)
+	if panel {
+		fetch("tailFetched")
+	} else {
+		for i := range 8 {
+			t.p("PREFETCHT2 %d(R13)", 64*i)
+		}
+		advance()
 	}
-	advance()
 	t.label("lane")
 	product(0)
+	if panel {
+		t.p("ADDQ $%d, DX", adjacent)
+	}
 	t.p("ADDQ $4, AX")
 	t.p("DECQ CX")
 	t.p("JNZ lane")

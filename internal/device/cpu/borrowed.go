@@ -30,6 +30,9 @@ func (c *compiler) blockedLinear(y, x *layout, w, bias device.ParamID, transpose
 	l := kernel.BlockedLinear{In: x.C, Out: y.C, H: y.H, W: y.W, Transposed: transposed}
 	weights, offsets := c.unpacked(w), c.raw(bias)
 	c.scratch = max(c.scratch, l.ScratchLen())
+	if l.Strassen() {
+		c.executed[c.origin(c.op)] = algorithm{strassenName, 2 * l.Products()}
+	}
 	return func(s *stream) { l.Run(y.view(s), x.view(s), weights(s), offsets.of(s), s.scratch, add, s.share) }
 }
 

@@ -43,10 +43,11 @@ type algorithm struct {
 	flops int64
 }
 
-// The names of [kernel.Tiling], and of what a joinedLayer does in passing.
+// The names of [kernel.Tiling], of a large [kernel.BlockedLinear], and of what a joinedLayer does in passing.
 const (
-	tiledName  = "winograd F(6x6,3x3)"
-	joinedName = "joined with another"
+	tiledName    = "winograd F(6x6,3x3)"
+	strassenName = "strassen, two levels"
+	joinedName   = "joined with another"
 )
 
 // Algorithm implements [device.Arithmetic].

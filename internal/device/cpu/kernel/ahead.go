@@ -5,11 +5,15 @@ package kernel
 // that follow them: with each run of 16 multiply-adds, for one row of a tile of pixels in one channel.
 // Products whose factors outgrow the caches prefetch the next ones instead.
 
+// fetchLen is the floats that a run prefetches.
+const fetchLen = 8 * Lanes
+
 // ahead is what remains to be prefetched.
 type ahead struct {
 	patches      [4*tiledBlock + 1]patch
 	first, end   int
-	row, channel int // of the first patch
+	row, channel int    // of the first patch
+	then         *ahead // less urgent lines, or nil
 }
 
 // A patch is some rows of a tile in all channels.
@@ -31,17 +35,19 @@ func (a *ahead) add(v View, channels, rows int) {
 
 // addAll adds runs of adjacent floats.
 func (a *ahead) addAll(runs ...[]float32) {
-	const row = 8 * Lanes
 	for _, data := range runs {
-		if len(data) >= row {
-			a.add(View{Data: data, Chan: row}, len(data)/row, 1)
+		if len(data) >= fetchLen {
+			a.add(View{Data: data, Chan: fetchLen}, len(data)/fetchLen, 1)
 		}
 	}
 }
 
 // share gives the next lines, if there are any, to a call of the kernel.
 func (a *ahead) share(s *summedArgs) {
-	if a == nil || a.first == a.end {
+	for a != nil && a.first == a.end {
+		a = a.then
+	}
+	if a == nil {
 		s.fetches = 0
 		return
 	}

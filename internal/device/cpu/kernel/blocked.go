@@ -1,7 +1,7 @@
 package kernel
 
-// The convolutions of this file read weights in PyTorch's order, and pack one block of them at a time into
-// their scratch. Threads share the output channels, so each block is packed once in a run.
+// BlockedConv and BlockedLinear read weights in PyTorch's order, and pack one block of them at a time into
+// their scratch.
 
 // eachBlock visits a share of n channels in blocks of whole lines, of limit channels at most.
 func eachBlock(n, limit int, share Share, f func(first, size int)) {
@@ -12,81 +12,7 @@ func eachBlock(n, limit int, share Share, f func(first, size int)) {
 	})
 }
 
-// BlockedLinear is a 1x1 convolution. In and Out are multiples of 16.
-type BlockedLinear struct {
-	In, Out, H, W int
-	Transposed    bool // the weights are [In][Out], not [Out][In]
-}
-
-// linearPixels are what the products prefetch of a channel at once.
-const linearPixels = 8
-
-// ScratchLen is the length of the scratch of Run.
-func (BlockedLinear) ScratchLen() int { return denseRows * (denseColumns + Lanes) }
-
-// Run sets a share of y's channels, or adds to them. A sum begins with the bias, unless that is nil, to
-// which chains of fused multiply-adds from 0 are added in their order.
-func (l BlockedLinear) Run(y, x View, w, bias, scratch []float32, accumulate bool, share Share) {
-	y.check("convolution output", Extent{l.Out, l.H, l.W})
-	x.check("convolution input", Extent{l.In, l.H, l.W})
-	checkLen("weights", len(w), l.In*l.Out)
-	checkLen("scratch", len(scratch), l.ScratchLen())
-	offsets, packed := cut(scratch, denseRows*Lanes)
-	all := newSpans(Extent{1, l.H, l.W}, linearPixels, y, x)
-	eachBlock(l.Out, denseRows, share, func(row, rows int) {
-		for o := 0; o < rows && bias != nil; o++ {
-			fillLanes((*laneVector)(offsets[o*Lanes:]), bias[row+o])
-		}
-		eachBlock(l.In, denseColumns, Share{}, func(column, columns int) {
-			b := weightBlock{row, rows, column, columns}
-			l.pack(packed, w, b)
-			y, x := y.from(row), x.from(column)
-			for i := range all.len() {
-				s := all.at(i)
-				var lines ahead
-				if i+1 < all.len() {
-					lines.add(all.at(i+1).in(x), columns, 1)
-					lines.add(all.at(i+1).in(y), rows, 1)
-				}
-				if column == 0 && bias != nil {
-					Copy(Extent{s.n, rows, 1}, View{Data: s.in(y).Data, Chan: Lanes, Row: y.Chan}, View{Data: offsets, Row: Lanes})
-				}
-				b.multiply(s.in(y), s.in(x), packed, s.n, accumulate || column > 0 || bias != nil, &lines)
-			}
-		})
-	})
-}
-
-// pack sets dst [rows][columns] to a block of the weights.
-func (l BlockedLinear) pack(dst, w []float32, b weightBlock) {
-	if !l.Transposed {
-		for o := range b.rows {
-			copy(dst[o*b.columns:][:b.columns], w[(b.row+o)*l.In+b.column:])
-		}
-		return
-	}
-	for i := 0; i < b.columns; i += Lanes {
-		transposeArgs{
-			dst: &dst[i], dstRow: 4 * b.columns, dstStep: 4 * Lanes * b.columns, n: b.rows / Lanes,
-			src: &w[(b.column+i)*l.Out+b.row], srcRow: 4 * l.Out, srcStep: 4 * Lanes,
-		}.run()
-	}
-}
-
-// multiply applies the block, as pack has left it, to the first pixels of x and y.
-func (b weightBlock) multiply(y, x View, w []float32, pixels int, accumulate bool, lines *ahead) {
-	rows := cutRows(b.rows)
-	eachLines(b.columns, longestChain, func(k, size int) {
-		a := summedArgs{
-			dst: &y.Data[0], dstRow: 4 * y.Chan, dstGroup: 4 * Lanes, accumulate: accumulate || k > 0,
-			x: &w[k], xRow: 4 * b.columns, xRun: 4 * Lanes, runs: size / Lanes,
-			dy: &x.Data[k*x.Chan], dyLane: 4 * x.Chan, dyGroup: 4 * Lanes,
-		}
-		a.multiplyCut(rows, pixels, lines)
-	})
-}
-
-// A BlockedConv is a [TiledConv] in float32 of any number of channels.
+// A BlockedConv is a [TiledConv] in float32 of any number of channels. Threads share its output channels.
 type BlockedConv struct {
 	*Tiling
 	Cin, Cout int
@@ -98,46 +24,162 @@ type TiledLayer struct {
 	W []float32
 }
 
-// blockChannels bounds both sides of a block: its transformed weights fit the third-level cache, and
-// transforming the pixels again for each block costs a twentieth of the products. 320 channels and an adapter fit.
-const blockChannels = 336
+const (
+	// blockedTiles share a transform of the weights.
+	blockedTiles = 12
+	// blockedLines of transformed inputs stay in the third-level cache while all weights pass.
+	blockedLines = 128 << 10
+	// blockedRows of the weights are transformed together, for one chain.
+	blockedRows = 48
+)
 
 // BlockedPays is [TilingPays] for a [BlockedConv].
 func BlockedPays(cin, cout, rows, cols int) bool {
 	return min(rows, cols) >= leastTile && min(cin, cout) >= Lanes
 }
 
-// NewBlockedConv covers a plane of at least 3x3 pixels.
+// NewBlockedConv covers a plane of at least 3x3 pixels. Since it keeps no transformed weights, it takes the largest tiles.
 func NewBlockedConv(cin, cout, rows, cols int) BlockedConv {
-	return BlockedConv{NewTiling(rows, cols, manyPairs), cin, cout}
+	return BlockedConv{NewTiling(rows, cols, 1), cin, cout}
 }
 
-func (c BlockedConv) largest() TiledConv {
-	return TiledConv{Tiling: c.Tiling, Cin: min(c.Cin, blockChannels), Cout: min(c.Cout, blockChannels)}
+// group is the most tiles that go together, and columns the most input channels that are transformed for them at once.
+func (c BlockedConv) group() int {
+	groups := (len(c.tiles) + blockedTiles - 1) / blockedTiles
+	return (len(c.tiles) + groups - 1) / groups
+}
+
+func (c BlockedConv) columns() int {
+	return min(wholeLanes(c.Cin), wholeLanes(blockedLines/(c.group()*c.positions())))
+}
+
+// step is the floats between the positions of so many channels, [tile][channel], in an odd number of lines.
+func (c BlockedConv) step(channels int) int { return c.group()*channels*Lanes | Lanes }
+
+func (c BlockedConv) packedLen() int {
+	return TiledConv{Tiling: c.Tiling, Cin: longestChain, Cout: blockedRows}.PackedLen()
 }
 
 // ScratchLen is the length of the scratch of Run.
 func (c BlockedConv) ScratchLen() int {
-	return wholeLanes(c.largest().PackedLen()+c.positions()*Lanes) + c.largest().ScratchLen()
+	chains := (c.columns() + longestChain - 1) / longestChain
+	return halfLen + blockedRows*Lanes + c.packedLen() + c.positions()*(c.step(blockedRows)+c.step(c.columns())+chains*Lanes)
 }
 
-// Run overwrites a share of the channels of the results. The blocks of input channels are added in their order.
+// A chain is some input channels, with their positions.
+type chain struct {
+	column, columns int
+	positions       []float32
+}
+
+// Run overwrites a share of the channels of the results. At each position the chains are added in their order,
+// and after the transform back so are the blocks of input channels.
 func (c BlockedConv) Run(results []TiledResult, inputs []TiledInput, layers []TiledLayer, scratch []float32, share Share) {
+	TiledConv{Tiling: c.Tiling, Cin: c.Cin, Cout: c.Cout}.checkOperands(results, inputs)
 	checkLen("scratch", len(scratch), c.ScratchLen())
-	packed, scratch := cut(scratch, c.ScratchLen()-c.largest().ScratchLen())
-	eachBlock(c.Cout, blockChannels, share, func(row, rows int) {
-		to := resultChannels(results, row, rows)
-		eachBlock(c.Cin, blockChannels, Share{}, func(column, columns int) {
-			block := TiledConv{Tiling: c.Tiling, Cin: columns, Cout: rows}
-			for _, l := range layers {
-				l.packInto(packed, block, row, column)
-			}
-			block.Run(to, inputChannels(inputs, column, columns), packed, scratch, Share{})
-			for i, y := range to {
-				to[i] = TiledResult{View: y.View, Channels: y.Channels, Addend: y.View}
-			}
+	if from, to := share.Span(wholeLanes(c.Cout) / Lanes); from == to {
+		return
+	}
+	r := blockedRun{BlockedConv: c, layers: layers}
+	r.half, scratch = cut(scratch, halfLen)
+	r.offsets, scratch = cut(scratch, blockedRows*Lanes)
+	r.packed, scratch = cut(scratch, c.packedLen())
+	r.sums, scratch = cut(scratch, c.positions()*c.step(blockedRows))
+	eachPart(len(c.tiles), blockedTiles, func(first, n int) {
+		r.block = c.tiles[first:][:n]
+		eachBlock(c.Cin, c.columns(), Share{}, func(column, columns int) {
+			chains := r.transformInputs(inputs, column, columns, scratch)
+			eachBlock(c.Cout, blockedRows, share, func(row, rows int) {
+				to := resultChannels(results, row, rows)
+				for i, ch := range chains {
+					var lines ahead
+					if i+1 < len(chains) {
+						layers[0].expect(&lines, weightBlock{row, rows, chains[i+1].column, chains[i+1].columns})
+					} else {
+						layers[0].expect(&lines, weightBlock{row + rows, rows, column, chains[0].columns})
+						expectResults(&lines, r.block, to[:1])
+					}
+					r.multiply(row, rows, ch, i > 0, &lines)
+				}
+				r.finish(to, rows, column > 0)
+			})
 		})
 	})
+}
+
+// blockedRun is a Run at a block of tiles.
+type blockedRun struct {
+	BlockedConv
+	layers                      []TiledLayer
+	block                       []tiled
+	half, offsets, packed, sums []float32
+}
+
+// transformInputs cuts some input channels into chains, and takes them to their positions in room.
+func (r *blockedRun) transformInputs(inputs []TiledInput, column, columns int, room []float32) (chains []chain) {
+	eachBlock(columns, longestChain, Share{}, func(first, size int) {
+		ch := chain{column: column + first, columns: size}
+		ch.positions, room = cut(room, r.positions()*r.step(size))
+		part := inputChannels(inputs, ch.column, size)
+		for i, tile := range r.block {
+			at := ch.positions[i*size*Lanes:]
+			for _, x := range part {
+				r.transform(tile, x, at, r.step(size), r.half)
+				at = at[x.Channels*Lanes:]
+			}
+		}
+		chains = append(chains, ch)
+	})
+	return chains
+}
+
+// multiply sets the sums of some rows to their products with a chain, or adds these.
+func (r *blockedRun) multiply(row, rows int, ch chain, add bool, later *ahead) {
+	w := TiledConv{Tiling: r.Tiling, Cin: ch.columns, Cout: rows}
+	for _, l := range r.layers {
+		l.packInto(r.packed, w, row, ch.column)
+	}
+	product := summedArgs{
+		dstRow: 4 * Lanes, dstGroup: 4 * rows * Lanes, accumulate: add, dyLane: 4 * Lanes, dyGroup: 4 * ch.columns * Lanes,
+		xRow: 4 * w.rowLen(), xRun: 4 * Lanes, runs: ch.columns / Lanes, tail: ch.columns % Lanes,
+	}
+	tiles, step, sumStep, matrixLen, lines := cutRows(rows), r.step(ch.columns), r.step(rows), w.matrixLen(), ahead{then: later}
+	r.eachPosition(r.block, func(p, first, n int) {
+		if lines.reset(); p+1 < r.positions() {
+			lines.addAll(ch.positions[(p+1)*step:][:step])
+		}
+		product.dst, product.x, product.dy = &r.sums[p*sumStep+first*rows*Lanes], &r.packed[p*matrixLen], &ch.positions[p*step+first*ch.columns*Lanes]
+		product.multiplyCut(tiles, n, &lines)
+	})
+}
+
+// finish takes the sums to the results, or adds them there.
+func (r *blockedRun) finish(results []TiledResult, rows int, add bool) {
+	for i, y := range results {
+		if add {
+			results[i] = TiledResult{View: y.View, Channels: y.Channels, Addend: y.View}
+		}
+	}
+	setOffsets(r.offsets, results)
+	for i, tile := range r.block {
+		at := 0
+		for j := range results {
+			r.Tiling.finish(&results[j], tile, r.sums[i*rows*Lanes+at:], r.step(rows), r.offsets[at:], r.half)
+			at += results[j].Channels * Lanes
+		}
+	}
+}
+
+// expect adds what a block has of the layer to what is asked for.
+func (l TiledLayer) expect(lines *ahead, b weightBlock) {
+	o, cout := overlap(l.Row, l.Cout, b.row, b.rows)
+	i, cin := overlap(l.Column, l.Cin, b.column, b.columns)
+	if cout <= 0 || cin <= 0 {
+		return
+	}
+	outStep, inStep := l.steps()
+	strips, adjacent := choose(l.Backward, cin, cout), choose(l.Backward, cout, cin)*tiledTaps
+	lines.add(View{Data: l.W[o*outStep+i*inStep:], Chan: max(outStep, inStep), Row: fetchLen}, strips, (adjacent+fetchLen-1)/fetchLen)
 }
 
 // overlap returns which of n channels from at on lie among those of a block: the first, counted from at, and how many.

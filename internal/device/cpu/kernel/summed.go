@@ -205,5 +205,9 @@ func runSummed(rows, groups int, a *summedArgs) {
 		summedPortable(rows, groups, a)
 		return
 	}
+	if panel := assembly().summedPanel[rows][groups]; panel != 0 && a.dyLane == 4*Lanes {
+		panel.run(a)
+		return
+	}
 	assembly().summed[rows][groups].run(a)
 }

@@ -10,6 +10,8 @@ type kernels struct {
 	flat                             [flatOps]entry[flatArgs]
 	transform                        [transformOutputAdd + 1]entry[transformArgs]
 	summed, int16Product, int16Added shapes[summedArgs]
+	summedPanel                      shapes[summedArgs] // some of summed, for a dyLane of one line
+	strassen                         [strassenOps]entry[strassenArgs]
 	int8Dots, int8Pairs              shapes[int8Args]
 	toInt16                          entry[toInt16Args]
 	toInt8                           entry[toInt8Args]

@@ -64,7 +64,9 @@ func (c TiledConv) ScratchLen() int {
 // over the input channels is one chain of fused multiply-adds from 0, or several added in their
 // order. The sum of Bias and Vector is added to that of one position.
 func (c TiledConv) Run(results []TiledResult, inputs []TiledInput, w, scratch []float32, share Share) {
-	c.check(results, inputs, len(w), len(scratch))
+	checkLen("packed weights", len(w), c.PackedLen())
+	checkLen("scratch", len(scratch), c.ScratchLen())
+	c.checkOperands(results, inputs)
 	size, few := c.block(), c.fewWeights()
 	step := c.step(size)
 	half, rest := cut(scratch, halfLen)
@@ -160,12 +162,12 @@ func setOffsets(dst []float32, results []TiledResult) {
 }
 
 // finish takes a tile of a result from its positions.
-func (c TiledConv) finish(y *TiledResult, tile tiled, positions []float32, step int, offsets, half []float32) {
+func (t *Tiling) finish(y *TiledResult, tile tiled, positions []float32, step int, offsets, half []float32) {
 	if y.Bias != nil || y.Vector.Data != nil {
-		one := View{Data: positions[c.one()*step:], Chan: Lanes, Row: Lanes}
+		one := View{Data: positions[t.one()*step:], Chan: Lanes, Row: Lanes}
 		walk(opAdd, Extent{y.Channels, 1, 1}, one, one, View{Data: offsets, Chan: Lanes, Row: Lanes}, nil)
 	}
-	a := c.between(tile, tile.in(y.View), positions, step, y.Channels, half)
+	a := t.between(tile, tile.in(y.View), positions, step, y.Channels, half)
 	if y.Addend.Data == nil {
 		a.run(transformOutput)
 		return
@@ -174,12 +176,10 @@ func (c TiledConv) finish(y *TiledResult, tile tiled, positions []float32, step 
 	a.run(transformOutputAdd)
 }
 
-func (c TiledConv) check(results []TiledResult, inputs []TiledInput, w, scratch int) {
-	checkLen("packed weights", w, c.PackedLen())
-	checkLen("scratch", scratch, c.ScratchLen())
+func (c TiledConv) checkOperands(results []TiledResult, inputs []TiledInput) {
 	cin, cout := 0, 0
 	for _, x := range inputs {
-		c.Tiling.check(x)
+		c.check(x)
 		cin += x.Channels
 	}
 	for _, y := range results {
