@@ -1,6 +1,7 @@
 package cpu
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"testing"
@@ -20,15 +21,15 @@ func blocksList(t *testing.T, borrow bool) *device.OpList {
 		return b.Param(string(rune('A'+names)), trainable, dims...)
 	}
 	adapted := func(x device.Value, out, k int) device.Value {
-		const rank = 19
+		const rank = 35
 		in := b.Shape(x).C
 		y := b.Conv2D(x, param(false, out, in, k, k), param(false, out), device.Pad(k/2))
 		down := b.Conv2D(x, param(true, rank, in, k, k), device.NoParam, device.Pad(k/2))
 		return b.Add(y, b.Conv2D(b.SiLU(down), param(true, out, rank, 1, 1), device.NoParam, device.Pad(0)))
 	}
-	x := b.Linear(b.Input("x", device.Shape{C: 3, H: 9, W: 8}), param(true, 352, 3), device.NoParam)
-	h := b.AddChannels(adapted(x, 352, 3), b.Input("time", device.Shape{C: 352, H: 1, W: 1}))
-	h = b.GEGLU(adapted(b.ChannelNorm(b.Add(x, h), param(false, 352), param(false, 352), 1e-5), 416, 1))
+	x := b.Linear(b.Input("x", device.Shape{C: 3, H: 9, W: 8}), param(true, 320, 3), device.NoParam)
+	h := b.AddChannels(adapted(x, 320, 3), b.Input("time", device.Shape{C: 320, H: 1, W: 1}))
+	h = b.GEGLU(adapted(b.ChannelNorm(b.Add(x, h), param(false, 320), param(false, 320), 1e-5), 512, 1))
 	h = b.Attention(adapted(h, 80, 1), adapted(h, 80, 1), adapted(h, 80, 1), 2)
 	y := adapted(h, 16, 3)
 	b.Output("y", y)
@@ -54,6 +55,9 @@ func TestBorrowedWeights(t *testing.T) {
 		return slices.Clone(s.gradient)
 	}
 	packed, borrowed := readyStream(t, blocksList(t, false)), readyStream(t, blocksList(t, true))
+	if !slices.ContainsFunc(slices.Collect(maps.Values(borrowed.executable.executed)), func(a algorithm) bool { return a.name == strassenName }) {
+		t.Error("no layer is large enough for Strassen's algorithm")
+	}
 	want, got := gradient(packed, 1), gradient(borrowed, 1)
 	var squares, errors float64
 	for i, w := range want {

@@ -128,8 +128,14 @@ func (a Attention) Backward(dq, dk, dv, dy, q, k, v View, kept, scratch []float3
 	a.check(a.Queries, dq, dy, q)
 	a.check(a.Keys, dk, dv, k, v)
 	w := a.work(scratch, true)
-	wideDY, tallDY, tallQ := w.toWide(dy, a.Queries), w.toTall(dy, a.Queries), w.toTall(q, a.Queries)
-	wideK, tallV := w.toWide(k, a.Keys), w.toTall(v, a.Keys)
+	wideDY, wideK, tallV := w.toWide(dy, a.Queries), w.toWide(k, a.Keys), w.toTall(v, a.Keys)
+	var tallDY, tallQ matrices
+	if dv.Data != nil {
+		tallDY = w.toTall(dy, a.Queries)
+	}
+	if dk.Data != nil {
+		tallQ = w.toTall(q, a.Queries)
+	}
 	scores, dScores := w.take(a.block(), 1).of(0), w.take(a.block(), 1).of(0)
 	var wideQ, tallK matrices
 	if kept == nil {

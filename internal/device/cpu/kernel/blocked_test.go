@@ -2,13 +2,24 @@ package kernel
 
 import (
 	"math"
+	"runtime"
 	"slices"
 	"testing"
+
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
+
+// largeLevels is fastLevels for a test of large layers.
+func largeLevels(t *testing.T) []string {
+	if runtime.GOARCH != "amd64" {
+		testtier.Need(t, "takes long where the processor is emulated")
+	}
+	return fastLevels(t)
+}
 
 // TestBlockedConv compares with a TiledConv, on several groups of tiles and several blocks of channels both ways.
 func TestBlockedConv(t *testing.T) {
-	levels := fastLevels(t)
+	levels := largeLevels(t)
 	for _, c := range []convCase{
 		{cin: 180, cout: 5, kernel: 3, stride: 1, rows: 19, cols: 31, bias: true},
 		{cin: 131, cout: 50, kernel: 3, stride: 1, rows: 4, cols: 7, accumulate: true},

@@ -55,7 +55,7 @@ func (c linearCase) reference(o, row, col, lane int) float64 {
 
 // TestBlockedLinear has several blocks, with Strassen's algorithm and without.
 func TestBlockedLinear(t *testing.T) {
-	levels := fastLevels(t)
+	levels := largeLevels(t)
 	for i, shape := range []struct {
 		BlockedLinear
 		strassen bool
