@@ -19,9 +19,13 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/checkpoint"
+	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/device/conformance"
 	"github.com/dploda/dploda/internal/device/cuda/emulation"
 	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/run/runner"
 	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/unet"
 	"github.com/dploda/dploda/pipeline/results"
@@ -41,18 +45,15 @@ const (
 // and through the processor. The test seed gives both the same samples and noise.
 func TestADefaultRunOnAGPU(t *testing.T) {
 	emulate(t)
-	config, folder := stripesConfig(t, 24, 32), t.TempDir()
-	share := func(name, device, kind string) string {
-		out := filepath.Join(folder, name)
-		var report results.Report
-		check(t, json.Unmarshal([]byte(succeed(t, "run", config, "--out", out, "--device", device, "--test-seed", "1", "--json")), &report))
-		t.Logf("%s: %v", report.Device, report.Seconds)
-		if !strings.Contains(report.Device, kind) || report.Steps != 3 || report.ClassifierAccuracy == nil || strings.Contains(report.Phases["guide"].Summary, "chance") {
-			t.Errorf("%s: %d steps on %s, accuracy %v. %s", name, report.Steps, report.Device, report.ClassifierAccuracy, report.Phases["guide"].Summary)
-		}
-		return filepath.Join(out, "share")
+	path, out := stripesConfig(t, 24, 32), filepath.Join(t.TempDir(), "gpu")
+	want := runWithAGPUsNoise(t, path)
+	var report results.Report
+	check(t, json.Unmarshal([]byte(succeed(t, "run", path, "--out", out, "--device", "cuda:0,batch=16,precision=f32-simt", "--test-seed", "1", "--json")), &report))
+	t.Logf("%s: %v", report.Device, report.Seconds)
+	if !strings.Contains(report.Device, "cuda-") || report.Steps != 3 || report.ClassifierAccuracy == nil || strings.Contains(report.Phases["guide"].Summary, "chance") {
+		t.Errorf("%d steps on %s, accuracy %v. %s", report.Steps, report.Device, report.ClassifierAccuracy, report.Phases["guide"].Summary)
 	}
-	want, got := share("processor", "cpu", "cpu-f32"), share("gpu", "cuda:0,batch=16,precision=f32-simt", "cuda-")
+	got := filepath.Join(out, "share")
 	gotSums, wantSums := guideSums(t, got), guideSums(t, want)
 	if len(gotSums) != 24 || len(wantSums) != 24 {
 		t.Fatalf("the guides have %d and %d sums, not 24", len(gotSums), len(wantSums))
@@ -86,6 +87,21 @@ func TestADefaultRunOnAGPU(t *testing.T) {
 	if len(ours) != 32*one || !(d <= imagesTolerance) || between < 2*imagesTolerance {
 		t.Errorf("%d images do not match the processor's", len(ours)/one)
 	}
+}
+
+// runWithAGPUsNoise runs a config on the processor, and returns its share. A GPU draws the noise of diffusion by another
+// generator than the processor's, and would else train on other gradients.
+func runWithAGPUsNoise(t *testing.T, path string) string {
+	spec, err := config.ParseRun(path, []byte(succeed(t, "run", path, "--dry-run")), nil) // with its tuned values
+	check(t, err)
+	defer choice.Use(choice.Process())
+	processor := choice.CPU()
+	processor.Device = conformance.AsResident(processor.Device)
+	choice.Use(processor)
+	out := filepath.Join(t.TempDir(), "processor")
+	_, err = runner.Run(t.Context(), spec, runner.RunOptions{Out: out, TestSeed: new(uint64(1))}, nil)
+	check(t, err)
+	return filepath.Join(out, "share")
 }
 
 // emulate gives the program the emulation as its driver.
