@@ -99,7 +99,15 @@ func downhill(weights []float32, gradient []int32) []float32 {
 // checkProbe looks for a gradient in every trainable tensor.
 func checkProbe(list *device.OpList, first, second []int32, dev device.Device) error {
 	moves := func(v int32) bool { return v != 0 }
+	// Softmax over one key is 1 whatever the scores, as in a network that halves its input down to one pixel.
+	oneKey := slices.ContainsFunc(list.Ops, func(op device.Op) bool {
+		a, ok := op.(*device.Attention)
+		return ok && list.Shapes[a.K].H*list.Shapes[a.K].W == 1
+	})
 	for _, p := range list.Params() {
+		if oneKey && (strings.Contains(p.Name, ".to_q.") || strings.Contains(p.Name, ".to_k.")) {
+			continue
+		}
 		// A bias on all keys moves all of a query's scores alike, which softmax
 		// does not see: its gradient is zero on any sound device.
 		if !p.Trainable || strings.HasSuffix(p.Name, ".to_k.bias") {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/internal/system/disk"
@@ -42,6 +43,16 @@ func TestARunOnStableDiffusion(t *testing.T) {
 	if !disk.Exists(out, "share", adapter.DiffusersFile) {
 		t.Error("the share has no file for load_lora_weights")
 	}
+}
+
+// At 4x4 pixels this base's middle has one pixel, where attention's queries and keys have no gradient.
+func TestTheProbeTakesAttentionOverOnePixel(t *testing.T) {
+	t.Parallel()
+	spec := promptedSpec(t, "kind: loda")
+	spec.Image, spec.Data.Transform.Resize, spec.Evaluate.Classifiers = []int{3, 4, 4}, []int{4, 4}, nil
+	r, err := runplan.Resolve(spec)
+	must(t, err)
+	must(t, probe(t.Context(), r, choice.Current(), 1))
 }
 
 func TestPromptsThatAreRefused(t *testing.T) {
