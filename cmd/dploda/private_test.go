@@ -232,7 +232,7 @@ func checkNoAccuracy(t *testing.T, out, stdout, stderr string) {
 			t.Errorf("the %s of private data has accuracies:\n%s", name, text)
 		}
 	}
-	if want := "the images are private, so the report gives no exact accuracy on them\n"; !strings.Contains(stderr, want) {
+	if want := "the real images are private, so any accuracy on them is reported only with noise\n"; !strings.Contains(stderr, want) {
 		t.Errorf("not said: %s", want)
 	}
 	if want := "nothing was measured on them for this page"; !strings.Contains(page, want) {

@@ -28,7 +28,7 @@ var proved = map[string]string{
 
 // alwaysProved is the same for the checks that every run passes.
 var alwaysProved = map[string]string{
-	"files":    "every file was usable, or else the owner had chosen to skip unusable files. The records of different units do not contradict each other",
+	"files":    "every file was usable, or else the owner had chosen to skip unusable files. No conflicts were found, such as one file that is listed under two people",
 	"capacity": "the true number of units is not far above the nominal number",
 	"overlap":  "as far as dploda's records show, no image was used under another privacy budget, and no person belongs to another cohort",
 }

@@ -157,7 +157,7 @@ func (p StatementPhase) SideCoordinates() string {
 		return ""
 	}
 	cost := float64(p.DeltaGrid)/float64(p.GradientDeltaGrid) - 1
-	return fmt.Sprintf("each unit contributes more than its gradient: it also reports %s. These extra values are part of the same clipped vector, so ε covers them. Including them raises the noise on the gradient by %.2g %%",
+	return fmt.Sprintf("each unit contributes more than its gradient: it also reports %s. These extra values are part of the same clipped vector, so ε covers them. They leave a little less room for the gradient, which makes it %.2g %% noisier",
 		strings.Join(what, " and "), 100*cost)
 }
 
@@ -185,11 +185,11 @@ var (
 		"does not cover other uses of the same images. If another installation of dploda has trained on them, for example, its ε adds to this one",
 		"does not cover runs on edited copies of these images. dploda recognises an image only by its exact pixels, so a scaled, cropped or re-encoded copy could be given a second budget. So could another image of the same person",
 		"does not cover the settings that the owner declared public, such as the names of the classes and the size of the images",
-		"is defined on the list of images that dploda reads, the manifest, and not on the files on disk. " +
-			"Each entry in the manifest has one image's path, pixels, labels, annotations and unit, and says whether it is a training or a test image. " +
-			"To add, remove or replace a unit means to do so with its entries in the manifest. " +
+		"protects everything that belongs to an image: its path, pixels, labels and annotations, its unit, and whether it is a training or a test image. " +
+			"dploda lists these facts in a private table, the manifest, with one row for each image. " +
+			"Two data sets count as neighbours if their manifests differ only in one unit. " +
 			"The owner can print the manifest with 'dploda inspect data --list'",
-		"does not cover how the manifest was prepared before the run, for example how the rows of a table were matched to image files",
+		"does not cover how the manifest was prepared before the run, for example how labels were matched to image files",
 		"does not hide that the images passed the input checks, because a run starts only if they do",
 		"does not cover timing: anyone who watched the machines during the run could see how long each step took",
 	}

@@ -152,11 +152,11 @@ func (p page) Usefulness() string {
 	case p.Segmentation != nil && p.Segmentation.Dice != nil:
 		return fmt.Sprintf("Dice %v on real images", p.Segmentation.Dice)
 	case s != nil && s.Balanced():
-		return section.WithError(*s.ByClass.BalancedAccuracy, s.ByClass.Error, s.ByClass.Interval) + " balanced accuracy on real images"
+		return "a classifier reaches " + section.WithError(*s.ByClass.BalancedAccuracy, s.ByClass.Error, s.ByClass.Interval) + " balanced accuracy on real images"
 	case s != nil && s.Accuracy != nil:
-		return section.WithError(*s.Accuracy, s.Error, s.Interval) + " accuracy on real images"
+		return "a classifier reaches " + section.WithError(*s.Accuracy, s.Error, s.Interval) + " accuracy on real images"
 	case p.ClassifierAccuracy != nil:
-		return section.Percent(*p.ClassifierAccuracy) + " accuracy on real images"
+		return "a classifier reaches " + section.Percent(*p.ClassifierAccuracy) + " accuracy on real images"
 	case p.Labels.Measured():
 		return p.Labels.Headline()
 	}

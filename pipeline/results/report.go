@@ -289,4 +289,7 @@ func (r *Report) summariseScore(line func(label, format string, args ...any)) {
 			line("  recall of "+terminal.Harmless(class.Name), "%s", class.Sentence())
 		}
 	}
+	if s.Interval != nil {
+		line("", "The ranges are 99 %% intervals, which allow for privacy noise and the size of the test set. Because of the noise, the figures may not agree with each other.")
+	}
 }

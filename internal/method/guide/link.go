@@ -88,8 +88,9 @@ func (l Link) CohortSize() int { return l.Steering.Cohort }
 func (l Link) ClassCounts() []float32 { return l.texture().counts }
 
 func (l Link) Note() string {
-	return "The guide is a model of what each class looks like, fitted to the private images with differential privacy. It consists of " + l.statistics() + " and a linear classifier. " +
-		"The pixels of each synthetic image were optimised (steered) to match the guide. This may make synthetic images easier to classify than real ones."
+	return "The synthetic images got their detail last: their pixels were optimised (steered) to match a model of their class, called the guide. " +
+		"The guide consists of " + l.statistics() + " and a linear classifier, both fitted to the private images with differential privacy. " +
+		"Steered images may be easier to classify than real ones, so use them to train a classifier and not to test it."
 }
 
 func (l Link) Export(g *sampler.Generator) sampler.Export {

@@ -112,7 +112,7 @@ func (j *judge) planTrainings(ctx context.Context, before dataset.Dataset) (*tra
 		return planned, j.planBaselines(ctx, before, planned)
 	}
 	if !j.Spec.Data.Public {
-		j.obs.Note("the images are private, so the report gives no exact accuracy on them")
+		j.obs.Note("the real images are private, so any accuracy on them is reported only with noise")
 	}
 	return planned, nil
 }

@@ -71,7 +71,7 @@ func judgeNoise(r *runplan.Plan, n Noise) (verdict, advice string) {
 }
 
 // unknowable ends a verdict that could be taken for a promise.
-const unknowable = ". Even with little noise, the synthetic images may lack small details, such as lesions or lettering"
+const unknowable = ". The synthetic images may still lack small details, such as lesions or lettering"
 
 // The effective size of a class below which plan warns, and from which there is little noise.
 // Source: the accuracy against units of tools/suite.py.
@@ -89,7 +89,7 @@ func judgeClasses(r *runplan.Plan, signal float64) (verdict, advice string) {
 	case Weak:
 		return Weak, fmt.Sprintf("expect coarse images, from which a classifier learns less: at ε %g you need about %s for the noise to be small", epsilon, needed(goodSignal))
 	}
-	return Good, "the privacy noise is small for a class of average size; smaller classes are affected more" + unknowable
+	return Good, "going by the declared size, and assuming equally large classes, the privacy noise is small" + unknowable
 }
 
 // JudgeClass is the verdict on a class of so many units. It is empty where no phase forecasts by class, and in a joint run.
