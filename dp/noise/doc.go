@@ -45,7 +45,8 @@
 // A fast path decides both questions from the first 128 bits where that is safe. In
 // 95 % of the attempts u is below the smallest p of its cell. Otherwise p comes from
 // five terms of the exponential series, with an error below 1600·2⁻³², and is trusted
-// only if u is more than 4096·2⁻³² away.
+// only if u is more than 4096·2⁻³² away. In the tail, a table brackets p on steps of
+// width 1/128.
 //
 // Chunk k of 4096 coordinates reads AES's counters from k·2⁶⁴ on, so the noise does not
 // depend on the number of goroutines. That these bits pass for independent fair ones is

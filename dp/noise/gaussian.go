@@ -30,12 +30,21 @@ const (
 	envelope   = 197
 )
 
-// cellTable serves the fast path. sure and peak are in units of 2^-32.
+// The fast path cuts each of the tail's first tailBlocks blocks into 2^stepBits steps.
+const (
+	tailBlocks = 8
+	stepBits   = 5
+)
+
+// cellTable serves the fast path. sure, peak and tail are in units of 2^-32.
 type cellTable struct {
 	slot   [1 << slotBits]uint8 // the cell of a slot; bodyCells means the tail
 	weight [bodyCells]uint64    // w_i
 	sure   [bodyCells]uint64    // below the acceptance probability anywhere in the cell
 	peak   [bodyCells]uint64    // the acceptance probability at the cell's start, rounded down
+	// tail is the acceptance probability at the start of each step, divided by 2^j in block j. It is
+	// too low by less than two units.
+	tail [tailBlocks<<stepBits + 1]uint64
 }
 
 var cells = sync.OnceValue(newCellTable)
@@ -64,6 +73,11 @@ func newCellTable() *cellTable {
 	}
 	for ; next < len(t.slot); next++ {
 		t.slot[next] = tailCell
+	}
+	for k := range t.tail {
+		at := int64(tailBase<<stepBits + k)
+		lo, _ := expNeg(big.NewInt(at*at), 2*(tailShift+stepBits)+1, 64)
+		t.tail[k] = lo.Uint64() * (envelope << 3) / tailWeight >> 32 // lo is below 2^53, since exp(-8) is below 2^-11
 	}
 	return t
 }
@@ -122,6 +136,23 @@ func (t *cellTable) judge(i int, u32, x uint64) verdict {
 	return unsure
 }
 
+// judgeTail is judge for a point in the tail, of whose u and x 64 bits are known. The acceptance
+// probability lies between its values at the two ends of the point's step.
+func (t *cellTable) judgeTail(c *candidate) verdict {
+	j := c.base - tailBase
+	if j >= tailBlocks {
+		return unsure
+	}
+	u32, step := c.u.digits.Uint64()>>32, j<<stepBits+uint(c.x.digits.Uint64()>>(64-stepBits))
+	switch {
+	case u32 < t.tail[step+1]<<j:
+		return accept
+	case u32 >= (t.tail[step]+2)<<j:
+		return reject
+	}
+	return unsure
+}
+
 // times32 multiplies numbers in units of 2^-32, at most 1, rounding down.
 func times32(a, b uint64) uint64 { return (a * b) >> 32 }
 
@@ -152,6 +183,14 @@ func (g gaussian) draw(s *stream) int64 {
 			c := tailCandidate(s)
 			c.u.extend(s, wordBits) // nothing can be decided without them
 			c.x.extend(s, wordBits)
+			switch g.cells.judgeTail(c) {
+			case reject:
+				continue
+			case accept:
+				if v, ok := c.round(g.sigma); ok {
+					return signed(v, negative)
+				}
+			}
 			if v, ok := g.refine(c, s, wordBits); ok {
 				return signed(v, negative)
 			}
@@ -174,28 +213,44 @@ func (g gaussian) draw(s *stream) int64 {
 	}
 }
 
-// drawAll fills dst with the samples that draw would return one by one, modulo 2³². The attempts that
-// are sure to be accepted, 95 of 100, are taken straight from the stream's buffer.
+// drawAll fills dst with the samples that draw would return one by one, modulo 2³².
 func (g gaussian) drawAll(dst []int32, s *stream) {
-	for j := 0; j < len(dst); j++ {
-		words := s.buf[s.at:]
-		for ; len(words) >= 16 && j < len(dst); words, j = words[16:], j+1 {
-			a, x := binary.LittleEndian.Uint64(words), binary.LittleEndian.Uint64(words[8:])
-			i := uint64(g.cells.slot[a>>(64-slotBits)])
-			if i >= tailCell || uint64(uint32(a>>19)) >= g.cells.sure[i] {
-				break
-			}
-			v, ok := g.round(i, x)
-			if !ok {
-				break
-			}
-			sign := -int64(a >> 51 & 1) // all ones for a negative sample
-			dst[j] = int32((v ^ sign) - sign)
-		}
-		if s.at = len(s.buf) - len(words); j < len(dst) {
-			dst[j] = int32(g.draw(s))
+	for len(dst) > 0 {
+		read, drawn := g.drawFast(dst, s.buf[s.at:])
+		s.at += read
+		if dst = dst[drawn:]; len(dst) > 0 {
+			dst[0], dst = int32(g.draw(s)), dst[1:]
 		}
 	}
+}
+
+// drawFast takes attempts straight from a stream's buffer, up to the first that the fast path of
+// the cells cannot decide. It returns how many bytes it has read, and how many samples drawn.
+func (g gaussian) drawFast(dst []int32, words []byte) (read, drawn int) {
+	t := g.cells
+	for ; read+16 <= len(words) && drawn < len(dst); read += 16 {
+		attempt := (*[16]byte)(words[read:])
+		a, x := binary.LittleEndian.Uint64(attempt[:]), binary.LittleEndian.Uint64(attempt[8:])
+		i := uint64(t.slot[a>>(64-slotBits)])
+		if i >= tailCell {
+			break
+		}
+		if u32 := uint64(uint32(a >> 19)); u32 >= t.sure[i] {
+			if v := t.judge(int(i), u32, x); v == reject {
+				continue
+			} else if v == unsure {
+				break
+			}
+		}
+		v, ok := g.round(i, x)
+		if !ok {
+			break
+		}
+		sign := -int64(a >> 51 & 1) // all ones for a negative sample
+		dst[drawn] = int32((v ^ sign) - sign)
+		drawn++
+	}
+	return read, drawn
 }
 
 // round returns the integer nearest to σ·y for every y = (i + x)/16 whose x

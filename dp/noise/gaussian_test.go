@@ -382,6 +382,30 @@ func TestFastPathAgreesWithExact(t *testing.T) {
 	}
 }
 
+// Each step of the tail is tried at both of its ends, with u on either side of the true probability.
+func TestFastPathInTheTailAgreesWithExact(t *testing.T) {
+	s := openStream("fast tail")
+	decided := map[verdict]int{}
+	for step := range uint64(tailBlocks+1) << stepBits {
+		j, start := uint(step>>stepBits), step<<(64-stepBits)
+		for _, x := range []uint64{start, start + 1<<(64-stepBits) - 1} {
+			p := envelope * math.Ldexp(density(4+(float64(j)+float64(x)*0x1p-64)/4), int(j)+3)
+			for _, u := range []uint64{uint64(p * (1 - 1e-9) * 0x1p64), uint64(p * (1 + 1e-9) * 0x1p64), uint64(p * 0.9 * 0x1p64), s.word()} {
+				c := &candidate{base: tailBase + j, shift: tailShift, num: big.NewInt(envelope << (j + 3)), den: big.NewInt(tailWeight)}
+				c.u.set(u, 64)
+				c.x.set(x, 64)
+				fast := cells().judgeTail(c)
+				if decided[fast]++; fast != unsure && fast != c.judge() {
+					t.Fatalf("block %d, u %#x, x %#x: fast path %v, exact %v", j, u, x, fast, c.judge())
+				}
+			}
+		}
+	}
+	if min(decided[accept], decided[reject], decided[unsure]) < 400 {
+		t.Errorf("the verdicts are %v: the cases miss their aim", decided)
+	}
+}
+
 // The 128-bit rounding equals exact rounding, and leaves what it cannot know.
 func TestFastRoundingAgreesWithExact(t *testing.T) {
 	s := openStream("rounding")

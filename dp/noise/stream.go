@@ -13,6 +13,9 @@ import (
 // of a coordinate depends on the key alone and not on who draws it.
 const chunk = 4096
 
+// yieldEvery chunks take a quarter of a millisecond. Yielding wakes a thread, which is too dear for each chunk.
+const yieldEvery = 8
+
 // stream deals the key stream of AES-256 in counter mode as words. Stream i of a
 // key starts at counter i·2⁶⁴: no two streams of a key overlap.
 type stream struct {
@@ -37,9 +40,11 @@ func (s *stream) word() uint64 {
 	return w
 }
 
+// zeros turn XORKeyStream into the key stream itself.
+var zeros [len(stream{}.buf)]byte
+
 func (s *stream) refill() {
-	clear(s.buf[:])
-	s.ctr.XORKeyStream(s.buf[:], s.buf[:])
+	s.ctr.XORKeyStream(s.buf[:], zeros[:])
 	s.at = 0
 }
 
@@ -64,7 +69,9 @@ func fill(dst []int32, sigma int64, key *[32]byte, goroutines int) {
 			for i := int(next.Add(1)) - 1; i < chunks; i = int(next.Add(1)) - 1 {
 				s.open(block, uint64(i))
 				g.drawAll(dst[i*chunk:min(len(dst), (i+1)*chunk)], s)
-				runtime.Gosched() // the workers' computation goes first
+				if i%yieldEvery == 0 {
+					runtime.Gosched() // the workers' computation goes first
+				}
 			}
 		})
 	}
