@@ -255,3 +255,52 @@ func TestPutUsesTheReservedFile(t *testing.T) {
 		t.Errorf("%d files", len(entries))
 	}
 }
+
+func TestPutOverwritesARecycledFile(t *testing.T) {
+	dir := t.TempDir()
+	s, err := OpenStore(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	put := func(label string, size int) (Ref, os.FileInfo) {
+		t.Helper()
+		ref, err := s.Put(label, []Section{{"name", bytes.Repeat([]byte(label), size)}})
+		if err == nil {
+			_, err = s.Get(ref)
+		}
+		info, statErr := os.Stat(s.Path(ref))
+		if err := errors.Join(err, statErr); err != nil {
+			t.Fatal(err)
+		}
+		return ref, info
+	}
+	recycleAll := func() {
+		t.Helper()
+		err := s.Recycle(func(Ref) bool { return false })
+		if refs, _ := s.List(); err != nil || len(refs) > 0 {
+			t.Fatalf("%v are left: %v", refs, err)
+		}
+	}
+	_, long := put("a", 100_000)
+	recycleAll()
+	ref, short := put("b", 10)
+	if !os.SameFile(long, short) {
+		t.Error("the recycled file was not used")
+	}
+
+	backup := filepath.Join(t.TempDir(), filepath.Base(s.Path(ref)))
+	if err := os.Link(s.Path(ref), backup); err != nil {
+		t.Fatal(err)
+	}
+	recycleAll()
+	put("c", 10)
+	if _, err := ReadFile(backup); err != nil {
+		t.Errorf("a hard link to a recycled file: %v", err)
+	}
+
+	recycleAll()
+	s.Release()
+	if entries, _ := os.ReadDir(dir); len(entries) != 0 {
+		t.Errorf("%d files are left", len(entries))
+	}
+}

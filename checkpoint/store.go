@@ -41,6 +41,8 @@ var (
 type Store struct {
 	dir      string
 	reserved atomic.Pointer[os.File] // see Reserve
+	mu       sync.Mutex
+	spares   []string // the paths of recycled files
 	// fault, in tests, may fail an operation before it happens or, for "write",
 	// limit how many bytes it writes.
 	fault func(op string) (limit int, err error)
@@ -150,7 +152,7 @@ func (s *Store) fill(f *os.File, pieces [][]byte) error {
 	if fault != nil {
 		return fault
 	}
-	if err := f.Truncate(size); err != nil { // a reserved file is longer
+	if err := f.Truncate(size); err != nil { // a reserved or recycled file may be longer
 		return err
 	}
 	if _, err := s.check("sync"); err != nil {
@@ -220,7 +222,10 @@ func (s *Store) List() ([]Ref, error) {
 }
 
 // Keep removes every file for which keep is false.
-func (s *Store) Keep(keep func(Ref) bool) error {
+func (s *Store) Keep(keep func(Ref) bool) error { return s.drop(keep, os.Remove) }
+
+// drop calls remove for every file for which keep is false, in the order of List.
+func (s *Store) drop(keep func(Ref) bool, remove func(path string) error) error {
 	refs, err := s.List()
 	if err != nil {
 		return err
@@ -229,7 +234,7 @@ func (s *Store) Keep(keep func(Ref) bool) error {
 		if keep(ref) {
 			continue
 		}
-		if err := os.Remove(s.Path(ref)); err != nil {
+		if err := remove(s.Path(ref)); err != nil {
 			return err
 		}
 	}

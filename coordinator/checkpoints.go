@@ -155,7 +155,7 @@ func (f *phaseFiles) retain(commits []commit, last int, open *ledger.OpenPlan) e
 	if open != nil && open.Charged {
 		needed[open.Charge.String()] = true
 	}
-	return f.sums.Keep(func(r checkpoint.Ref) bool { return needed[r.Label] })
+	return f.sums.Recycle(func(r checkpoint.Ref) bool { return needed[r.Label] })
 }
 
 // newestOf returns the checkpoints from which the stored sums lead on. Older ones are only kept as bases.

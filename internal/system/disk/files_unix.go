@@ -15,6 +15,12 @@ const NoFollow = syscall.O_NOFOLLOW
 // IsFull reports whether err says that a disk or a quota is full.
 func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
 
+// HasOneName reports whether a file is known to have no other hard link.
+func HasOneName(f *os.File) bool {
+	var stat syscall.Stat_t
+	return syscall.Fstat(int(f.Fd()), &stat) == nil && stat.Nlink == 1
+}
+
 // Rename is os.Rename.
 func Rename(from, to string) error { return os.Rename(from, to) }
 

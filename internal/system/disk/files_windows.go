@@ -22,6 +22,12 @@ func IsFull(err error) bool {
 	return isAny(err, syscall.ENOSPC, windows.ERROR_DISK_FULL, windows.ERROR_HANDLE_DISK_FULL, windows.ERROR_DISK_QUOTA_EXCEEDED)
 }
 
+// HasOneName reports whether a file is known to have no other hard link.
+func HasOneName(f *os.File) bool {
+	var info windows.ByHandleFileInformation
+	return windows.GetFileInformationByHandle(windows.Handle(f.Fd()), &info) == nil && info.NumberOfLinks == 1
+}
+
 // Rename is os.Rename, retried for eight seconds: Windows refuses it while another program, such
 // as a virus scanner, has either file open.
 func Rename(from, to string) error {
