@@ -112,13 +112,13 @@ func checkRun(t *testing.T, name string, x *trial, least, most int) {
 		}
 		released[key][rel.StateHash] = true
 	}
-	for key, states := range released {
-		if len(states) != 1 {
-			t.Errorf("%s: step %s was released with %d states", name, key, len(states))
-		}
+	distinct := 0
+	for _, states := range released {
+		distinct += len(states)
 	}
-	if len(released)-2 > charges { // the two initial states are public
-		t.Errorf("%s: %d releases, %d charges", name, len(released)-2, charges)
+	// A step has a second state only if the first reached the workers and its sum was then lost, with its charge.
+	if distinct-len(released) > charges-steps || distinct-2 > charges { // the two initial states are public
+		t.Errorf("%s: %d states of %d steps were released, with %d charges", name, distinct-2, len(released)-2, charges)
 	}
 	checkSamples(t, name, x)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/fleet"
 )
 
 // stopAfter runs x until the n-th passing of an arrow.
@@ -275,6 +277,42 @@ func TestFullDiskUnderFiles(t *testing.T) {
 		if x.state() != want {
 			t.Errorf("fault %d: another final state", n)
 		}
+	}
+}
+
+// The workers get a state while its sum is being written. If that write fails, they have seen two states
+// of one step, and each has its own charge.
+func TestAStateWhoseSumIsLostStaysCharged(t *testing.T) {
+	t.Parallel()
+	x := newTrial(t, nil, 3, 3)
+	noised, failed := 0, false
+	x.arrow = func(name string) error {
+		if name == "noise added" {
+			noised++
+		}
+		return nil
+	}
+	x.change = func(o *Options) {
+		o.fault = func(op string) (int, error) {
+			if noised == 3 && op == "sync" && !failed { // the fine-tuning's second step
+				failed = true
+				return 0, syscall.EIO
+			}
+			return -1, nil
+		}
+	}
+	if err := x.process(context.Background()); !errors.Is(err, syscall.EIO) {
+		t.Fatal(err)
+	}
+	early := x.fleet.releases[len(x.fleet.releases)-1]
+	if commits := x.view().Phases[1].Commits; early.Step != 2 || commits != 1 {
+		t.Fatalf("the workers have the state of step %d, after %d commits", early.Step, commits)
+	}
+	x.fleet = survivingFleet(x.fleet)
+	x.mustRun()
+	checkRun(t, "a lost sum", x, 1, 1)
+	if !slices.ContainsFunc(x.fleet.releases, func(r fleet.Release) bool { return r.Step == 2 && r.StateHash != early.StateHash }) {
+		t.Error("the step was not taken again with new noise")
 	}
 }
 

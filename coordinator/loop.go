@@ -55,6 +55,7 @@ func newPhaseLoop(phase replicatedPhase, d driver.Driver, store *Store, files *p
 // run returns when the phase is at its end.
 func (l *phaseLoop) run(ctx context.Context) error {
 	defer l.Heartbeat.Begin()()
+	defer l.files.sums.Release()
 	defer l.listen()()
 	lacks := lacking{store: l.store}
 	for {
@@ -218,13 +219,20 @@ func (l *phaseLoop) learn(step uint64, sum []int32) error {
 // and returns nil if that failed.
 type publisher func(want func() []byte) (ledger.Hash, error)
 
-// replicate applies the sum of a charge to the learner while it publishes the sum.
+// replicate applies the sum of a charge to the learner, and begins to broadcast the new state, while it publishes the
+// sum.
 func (l *phaseLoop) replicate(charge ledger.ChargeID, learn func() error, publish publisher) ([]core.Event, error) {
 	var state ledger.Hash // a copy, since want may be called after the learner has gone on
 	var failed error
 	var learning sync.WaitGroup
 	learning.Go(func() {
-		failed = safeguard.Contain(learn) // the caller's own containment does not reach this goroutine
+		failed = safeguard.Contain(func() error { // the caller's own containment does not reach this goroutine
+			if err := learn(); err != nil {
+				return err
+			}
+			l.BroadcastAhead()
+			return nil
+		})
 		state = l.State
 	})
 	blob, lost := publish(func() []byte {

@@ -202,8 +202,8 @@ type FindNoised struct{ Plan ledger.OpenPlan }
 // Durable, Ended, or Done after Stop.
 type Exchange struct{ Plan ledger.OpenPlan }
 
-// Release broadcasts the state after the given number of Commits, the last of which the ledger has accepted. Answer:
-// Done.
+// Release broadcasts the state after the given number of Commits, the last of which the ledger has accepted, unless
+// that state is already on its way. Answer: Done.
 type Release struct {
 	Commits int
 	State   ledger.Hash

@@ -10,27 +10,34 @@ import (
 	"github.com/dploda/dploda/internal/system/safeguard"
 )
 
-// broadcast is a released state on its way to the workers. The next step is planned meanwhile, but no generation begins
-// until the broadcast has ended.
+// broadcast is a state on its way to the workers. The step is committed and the next one planned meanwhile, but no
+// generation begins until the broadcast has ended.
 type broadcast struct {
+	of     core.Release
 	cancel context.CancelFunc
 	result chan error // nil also if it was given up
 }
 
-func (d *Driver) release(ctx context.Context, e core.Release) ([]core.Event, error) {
-	if err := d.CheckState(e.Commits, e.State); err != nil {
-		return nil, err
+// BroadcastAhead begins to send the learner's state to the workers before its Commit, so that they load it while the
+// disks write. The state's sum is charged, so sending it costs nothing more. If the Commit never comes, the next core
+// releases the committed state again, and a worker computes only from the state that its assignment's Plan names.
+//
+// It does nothing before a core's first Release, which also finds out who the workers are.
+func (d *Driver) BroadcastAhead() {
+	if d.knowsWorkers {
+		d.beginBroadcast()
 	}
-	if err := d.Arrow("before release"); err != nil {
-		return nil, err
+}
+
+// beginBroadcast begins to send the learner's state, unless a broadcast is under way.
+func (d *Driver) beginBroadcast() {
+	if d.broadcast != nil {
+		return
 	}
-	if err := d.awaitBroadcast(); err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	b := &broadcast{cancel, make(chan error, 1)}
+	ctx, cancel := context.WithCancel(d.untilStop)
+	b := &broadcast{core.Release{Commits: d.Applied, State: d.State}, cancel, make(chan error, 1)}
 	forget := context.AfterFunc(d.Tenure, cancel)
-	workers, r := d.Fleet, fleet.Release{Phase: d.Name, Step: uint64(e.Commits), StateHash: e.State, Parameters: d.Phase.Parameters()}
+	workers, r := d.Fleet, fleet.Release{Phase: d.Name, Step: uint64(d.Applied), StateHash: d.State, Parameters: d.Phase.Parameters()}
 	go func() {
 		defer cancel()
 		defer forget()
@@ -41,6 +48,21 @@ func (d *Driver) release(ctx context.Context, e core.Release) ([]core.Event, err
 		b.result <- err
 	}()
 	d.broadcast = b
+}
+
+func (d *Driver) release(e core.Release) ([]core.Event, error) {
+	if err := d.CheckState(e.Commits, e.State); err != nil {
+		return nil, err
+	}
+	if err := d.Arrow("before release"); err != nil {
+		return nil, err
+	}
+	if d.broadcast != nil && d.broadcast.of != e {
+		if err := d.awaitBroadcast(); err != nil {
+			return nil, err
+		}
+	}
+	d.beginBroadcast()
 	if d.knowsWorkers {
 		return []core.Event{core.Done{}}, nil
 	}
@@ -69,21 +91,29 @@ func (d *Driver) readyWorkers() (present []core.Event, err error) {
 	return present, nil
 }
 
-// awaitBroadcast waits for the broadcast under way, if there is one.
+// awaitBroadcast waits for the broadcast under way, if there is one, and reports its step.
 func (d *Driver) awaitBroadcast() error {
+	ended, err := d.endBroadcast()
+	if ended {
+		d.Phase.Report("")
+	}
+	return err
+}
+
+// endBroadcast waits for the broadcast under way. It returns false if there was none, or if it failed.
+func (d *Driver) endBroadcast() (ended bool, _ error) {
 	if d.broadcast == nil {
-		return nil
+		return false, nil
 	}
 	err := <-d.broadcast.result
 	d.broadcast = nil
 	if d.Tenure.Err() != nil {
-		return ErrDeposed
+		return false, ErrDeposed
 	}
 	if err != nil {
-		return cmp.Or(replaced(d.Fleet), fmt.Errorf("the released state cannot be handed to the workers: %w", err))
+		return false, cmp.Or(replaced(d.Fleet), fmt.Errorf("the released state cannot be handed to the workers: %w", err))
 	}
-	d.Phase.Report("")
-	return d.Arrow("after release")
+	return true, d.Arrow("after release")
 }
 
 // cancelBroadcast ends the broadcast under way, if there is one.

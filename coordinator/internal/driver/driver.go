@@ -56,6 +56,7 @@ type Driver struct {
 // Leadership is what a Driver holds while it takes steps.
 type Leadership struct {
 	Tenure       context.Context // ends when this process leads no more
+	untilStop    context.Context // ends when the user stops the run
 	Fleet        fleet.Fleet
 	Core         *core.Core
 	Awaited      uint64       // generation whose sum has not come yet; 0 for none
@@ -94,6 +95,7 @@ func NoArrow(string) error { return nil }
 // Drive feeds the core until it finishes. Effects are carried out in this goroutine, in their order. Only the drawing
 // of noise and the broadcast of the newest state run concurrently.
 func (d *Driver) Drive(ctx context.Context) error {
+	d.untilStop = ctx
 	defer d.cancelBroadcast()
 	d.feed(ctx, d.Phase.LedgerEvent())
 	stop := ctx.Done()
@@ -146,7 +148,7 @@ func (d *Driver) feed(ctx context.Context, events ...core.Event) {
 func (d *Driver) dispatch(ctx context.Context, effect core.Effect) ([]core.Event, error) {
 	switch e := effect.(type) {
 	case core.Release:
-		return d.release(ctx, e)
+		return d.release(e)
 	case core.ProposeComplete:
 		if err := d.awaitBroadcast(); err != nil {
 			return nil, err
@@ -194,16 +196,18 @@ func (d *Driver) Assign(e core.StartGeneration, a fleet.Assignment) ([]core.Even
 	if waited {
 		d.Log.Info("the workers are ready")
 	}
-	if d.Idle = false; waited && d.broadcast == nil { // otherwise the broadcast's end is reported
-		d.Phase.Report("")
+	d.Idle = false
+	ended, err := d.endBroadcast()
+	if ended || waited && err == nil {
+		defer d.Phase.Report("") // while the workers compute, since a report asks the accountant
 	}
-	if err := d.awaitBroadcast(); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	d.Phase.DropSum()
 	d.Awaited = e.Generation
 	a.Phase, a.Dim, a.Step, a.State, a.Attempt = d.Name, d.Dim, e.Plan.Plan.Step, e.Plan.Plan.State, e.Attempt
-	err := d.Fleet.Start(d.Tenure, e.Generation, a, e.Shares)
+	err = d.Fleet.Start(d.Tenure, e.Generation, a, e.Shares)
 	if err == nil {
 		return nil, nil
 	}
