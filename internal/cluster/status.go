@@ -90,7 +90,7 @@ func (r *reporter) describeReplicas(s *api.Status, leader raft.ServerID, view jo
 			upToDate++
 		}
 		if i := slices.IndexFunc(view.Replicas, func(a jobs.Announce) bool { return a.Replica == d.ID }); i >= 0 {
-			d.Bus = "tls://" + view.Replicas[i].Bus
+			d.Bus = busURL(view.Replicas[i].Bus)
 			s.Bus = append(s.Bus, d.Bus)
 		}
 		s.Replicas = append(s.Replicas, d)

@@ -39,6 +39,8 @@ type WorkerOptions struct {
 	RingListen, RingAdvertise string
 	Admin                     string // HOST:PORT of health, metrics and profiles, or off
 	Log                       *slog.Logger
+
+	within func(url string) *bus.Server // as in bus.Credentials
 }
 
 // A worker that has lost its cluster asks again after a moment, and then at
@@ -193,7 +195,7 @@ func attend(ctx context.Context, o WorkerOptions, client *api.Client, servers *s
 		servers.urls = urls
 	}
 	defer servers.learn(ctx, client, relearn)()
-	credentials := bus.Credentials{URLs: servers.urls, Run: o.Identity.Cluster, Identity: o.Identity, Memory: &servers.memory}
+	credentials := bus.Credentials{URLs: servers.urls, Run: o.Identity.Cluster, Identity: o.Identity, Memory: &servers.memory, Within: o.within}
 	if err := credentials.Probe(); err != nil {
 		return err
 	}

@@ -109,6 +109,34 @@ func TestMessagesOverBothTransports(t *testing.T) {
 	}
 }
 
+func TestAWorkerBesideItsServerUsesNoSocket(t *testing.T) {
+	s := start(t, Options{Listen: Loopback})
+	id, err := s.authority.Issue("w", certs.Worker)
+	if err != nil {
+		t.Fatal(err)
+	}
+	creds := s.Credentials(id)
+	var c *Conn
+	for _, own := range []*Server{nil, s.Server, s.Server} {
+		creds.Within = func(string) *Server { return own }
+		if err := creds.Probe(); err != nil {
+			t.Fatal(err)
+		}
+		c = dial(t, creds.Dial, "data")
+		if socket := c.way != nil; socket != (own == nil) {
+			t.Errorf("the server is in this process: %v; a socket is used: %v", own != nil, socket)
+		}
+	}
+	if err := s.ShutOut("w"); err != nil {
+		t.Fatal(err)
+	}
+	<-c.Closed()
+	if c, err := creds.Dial("data"); err == nil {
+		c.Close()
+		t.Error("a worker that is shut out has connected")
+	}
+}
+
 // TestAWorkerPublishesOnlyOnItsOwnSubjects also holds that a violation closes
 // the worker's connection and reaches the coordinator's log.
 func TestAWorkerPublishesOnlyOnItsOwnSubjects(t *testing.T) {

@@ -19,6 +19,9 @@ type Credentials struct {
 	Run      string   // token of the run's subjects
 	Identity *certs.Identity
 	Memory   *Memory // of a process that dials again and again; nil: none
+	// Within, unless nil, returns the server at a URL if it runs in this process, and else nil. Such
+	// a server is reached without a socket and without TLS.
+	Within func(url string) *Server
 }
 
 // Worker is the worker's name.

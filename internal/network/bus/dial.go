@@ -71,7 +71,7 @@ func (m *Memory) Doubt() {
 	m.good = ""
 }
 
-// Dial connects over TCP to the first server that answers: each is asked a moment
+// Dial connects to the first server that answers: each is asked a moment
 // after the one before, at once where that has failed.
 func (c Credentials) Dial(name string) (*Conn, error) { return c.dialStaggered(name, dialStagger) }
 
@@ -102,7 +102,7 @@ func (c Credentials) dialStaggered(name string, stagger time.Duration) (*Conn, e
 			todo = todo[1:]
 			waiting++
 			asking.Go(func() {
-				conn, err := c.dialOne(ctx, url, label(c.Identity.Peer)+" "+name, key)
+				conn, err := c.reach(ctx, url, name, key)
 				select {
 				case answers <- answer{conn, url, err}:
 				case <-ctx.Done():
@@ -135,6 +135,19 @@ func (c Credentials) dialStaggered(name string, stagger time.Duration) (*Conn, e
 type refusal struct{ error }
 
 func isRefusal(err error) bool { return errors.As(err, new(refusal)) }
+
+// reach connects to one server, by the shortest way.
+func (c Credentials) reach(ctx context.Context, url, name string, key nkeys.KeyPair) (*Conn, error) {
+	if c.Within != nil {
+		if s := c.Within(url); s != nil {
+			if err := s.Admit(c.Identity.Peer); err != nil {
+				return nil, err
+			}
+			return s.InProcess(c)(name)
+		}
+	}
+	return c.dialOne(ctx, url, label(c.Identity.Peer)+" "+name, key)
+}
 
 func (c Credentials) dialOne(ctx context.Context, url, name string, key nkeys.KeyPair) (*Conn, error) {
 	way := &way{ctx: ctx}

@@ -165,6 +165,9 @@ func (c Credentials) Probe() error {
 	}
 	first.Close()
 	<-first.Closed()
+	if first.way == nil { // the server is this process's own
+		return nil
+	}
 	if peer, err := c.Identity.ConnectionPeer(first.handshake); err != nil || peer.Role != certs.Broker {
 		return err
 	}

@@ -54,8 +54,8 @@ func (u *users) admit(p certs.Peer) error {
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	for _, known := range u.admitted {
-		if known.Name == p.Name && known.Role == p.Role {
+	for key, known := range u.admitted {
+		if known.Name == p.Name && known.Role == p.Role && key != publicKey(p.Key) {
 			return fmt.Errorf("%s name %q is taken", p.Role, p.Name)
 		}
 	}
