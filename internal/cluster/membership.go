@@ -133,10 +133,12 @@ func (m *membership) announceAsLeader(ctx context.Context) error {
 // versionNewLog gives a new cluster's log this program's version. It precedes every Announce: a
 // cluster is new until its first one, so no crash leaves a new cluster that looks like an old one.
 func (m *membership) versionNewLog(ctx context.Context) error {
-	if len(m.store.Jobs().Replicas) > 0 {
-		return nil
-	}
-	return m.asLeader(ctx, m.store.RequireLogVersion)
+	return m.asLeader(ctx, func() error {
+		if len(m.store.Jobs().Replicas) > 0 { // only now known: a restarted leader may not have applied its log before
+			return nil
+		}
+		return m.store.RequireLogVersion()
+	})
 }
 
 // keepAnnounced keeps this coordinator's addresses in raft's configuration and the state, until ctx ends.
