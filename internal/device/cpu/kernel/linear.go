@@ -12,7 +12,7 @@ type BlockedLinear struct {
 const (
 	// linearRows and linearColumns bound the parts of a block of weights, whose positions stay in the third-level cache.
 	linearRows, linearColumns = 160, 160
-	// linearPixels go together: what the products prefetch of a channel at once.
+	// linearPixels at most go together: what the products prefetch of a channel at once.
 	linearPixels = fetchLen / Lanes
 )
 
@@ -29,10 +29,11 @@ func (l BlockedLinear) Products() int64 {
 	return int64(l.In/r.parts) * int64(l.Out/r.parts) * int64(l.H*l.W/r.parts*r.positions)
 }
 
-// linearRun is a Run. Its rows, columns and pixels count those of one part.
+// linearRun is a Run. Its rows and columns count those of one part.
 type linearRun struct {
 	BlockedLinear
 	parts, positions int // of a side; of a block
+	pixels           int // of a span, which are those of all parts
 	weightBlock          // at work
 	y, x             View
 	w, bias          []float32
@@ -41,7 +42,7 @@ type linearRun struct {
 }
 
 func (l BlockedLinear) plan() linearRun {
-	r := linearRun{BlockedLinear: l, parts: 1, positions: 1}
+	r := linearRun{BlockedLinear: l, parts: 1, positions: 1, pixels: linearPixels}
 	if l.Strassen() {
 		r.parts, r.positions = strassenParts, strassenPositions
 	}
@@ -53,7 +54,7 @@ func (l BlockedLinear) plan() linearRun {
 // lines spread the positions over the sets of the caches.
 func (r *linearRun) matrixLen() int { return r.rows*r.columns | Lanes }
 func (r *linearRun) panelLen() int  { return max(r.rows, r.columns) * Lanes }
-func (r *linearRun) step() int      { return linearPixels/r.parts*r.panelLen() | Lanes }
+func (r *linearRun) step() int      { return r.pixels/r.parts*r.panelLen() | Lanes }
 
 func (r *linearRun) stagedLen() int { return r.parts * r.parts * r.rows * Lanes }
 
@@ -78,9 +79,14 @@ func (l BlockedLinear) Run(y, x View, w, bias, scratch []float32, accumulate boo
 	}
 	r := l.plan()
 	r.y, r.x, r.w, r.bias = y, x, w, bias
+	// The positions of fewer pixels stay in the second-level cache, but the weights pass more often, which
+	// pays for a thread that has the third-level cache to itself.
+	if _, groups := summedTile(); l.Strassen() && share.Of <= 1 {
+		r.pixels = groups * strassenParts
+	}
 	r.staged, scratch = cut(scratch, r.stagedLen())
 	r.matrices, r.panels = cut(scratch, r.positions*r.matrixLen())
-	all := newSpans(Extent{1, l.H, l.W}, linearPixels, y, x)
+	all := newSpans(Extent{1, l.H, l.W}, r.pixels, y, x)
 	ofRows, ofPixels := r.split(share)
 	first, end := ofPixels.Span(all.len())
 	if first == end {
