@@ -90,6 +90,11 @@ func (g *Gradient) Prepare() error {
 			if err := stream.SetInput(WeightInput, lane, []float32{1}); err != nil {
 				return err
 			}
+			if t.resident != nil && g.Feed == nil { // zeros, which stay if loadClean sets no target
+				if err := stream.SetInput(TargetInput, lane, t.examples[0].Target); err != nil {
+					return err
+				}
+			}
 		}
 		g.threads = append(g.threads, t)
 	}
@@ -257,7 +262,8 @@ func (g *Gradient) load(t *gradientThread, d *draws.Draws, loader, lane int, id 
 	return LoadExample(t.stream, lane, e, g.Time)
 }
 
-// loadClean makes image i both the sample and the target of a lane, to which the device adds the noise.
+// loadClean makes image i the sample of a lane and, unless the network predicts the noise alone, its target. The
+// device adds the noise to both.
 func (g *Gradient) loadClean(s device.Stream, lane int, e *diffusion.Example, i int) error {
 	values, err := Source{g.Data, g.Latents}.values(g.Preparation, e, i)
 	if err != nil {
@@ -265,7 +271,10 @@ func (g *Gradient) loadClean(s device.Stream, lane int, e *diffusion.Example, i 
 	}
 	clean := e.Sample[:len(e.Target)]
 	g.Preparation.Codec.Unshuffle(clean, values)
-	return cmp.Or(s.SetInput(diffusion.SampleInput, lane, e.Sample), s.SetInput(TargetInput, lane, clean))
+	if err := s.SetInput(diffusion.SampleInput, lane, e.Sample); err != nil || g.Preparation.Prediction == diffusion.Epsilon {
+		return err
+	}
+	return s.SetInput(TargetInput, lane, clean)
 }
 
 // LoadExample puts a prepared training example into a lane of a training list.
