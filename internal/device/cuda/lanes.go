@@ -46,16 +46,16 @@ func (s *stream) clear(at driver.Address, bytes int) {
 
 // lanesArgs are kernels' Lanes.
 type lanesArgs struct {
-	gradient, norm, scale, keep, sum, partial driver.Address
-	limit                                     uint64
-	size, lanes, parts, _                     int32
+	gradient, norm, scale, keep, sum, order, partial driver.Address
+	limit                                            uint64
+	size, lanes, parts, _                            int32
 }
 
 func (s *stream) lanesArgs(n int, limit uint64) lanesArgs {
 	e, l := s.executable, s.lanes
 	return lanesArgs{
-		gradient: s.gradient, norm: l.answers.gpu, scale: l.scales.gpu, keep: l.answers.gpu + driver.Address(8*e.Lanes()), sum: l.vector.gpu, partial: l.partial,
-		limit: limit, size: int32(e.list.Trainable()), lanes: int32(n), parts: int32(e.gradientParts()),
+		gradient: s.gradient, norm: l.answers.gpu, scale: l.scales.gpu, keep: l.answers.gpu + driver.Address(8*e.Lanes()), sum: l.vector.gpu,
+		order: e.order, partial: l.partial, limit: limit, size: int32(e.list.Trainable()), lanes: int32(n), parts: int32(e.gradientParts()),
 	}
 }
 
@@ -197,8 +197,8 @@ func (s *stream) TakeSum(sum []int32) error {
 	}); err != nil {
 		return err
 	}
-	for i, x := range numbers[int32](v.host, len(sum)) {
-		sum[s.executable.flatOrder[i]] += x
+	for i, x := range numbers[int32](v.host, len(sum))[:len(sum)] {
+		sum[i] += x
 	}
 	clear(v.host)
 	return nil

@@ -29,7 +29,8 @@ struct Lanes {
     double *norm;          // [lanes], of total_norms
     const double *scale;   // [lanes]
     int *keep;             // [lanes], of decide
-    int *sum;              // [size], of integers, in the gradients' order
+    int *sum;              // [size], of integers, in the trainable vector's order
+    const int *order;      // [size], the place in sum of each number of a gradient
     void *partial;         // [lanes][parts] numbers of 64 bits
     u64 limit;
     int size, lanes, parts;
@@ -104,7 +105,8 @@ KERNEL(decide, 256, Lanes) {
 // integers adds the examples that count to the sum, modulo 2³².
 KERNEL(integers, 256, Lanes) {
     for (int i = blockIdx.x * 256 + threadIdx.x; i < a.size; i += gridDim.x * 256) {
-        u32 sum = a.sum[i];
+        const int place = a.order[i];
+        u32 sum = a.sum[place];
         for (int first = 0; first < a.lanes; first += 8) {
             float v[8]; // all are under way at once
 #pragma unroll
@@ -113,7 +115,7 @@ KERNEL(integers, 256, Lanes) {
             for (int j = 0; j < 8; j++)
                 if (first + j < a.lanes && a.keep[first + j]) sum += (u32)on_grid(v[j], a.scale[first + j]);
         }
-        a.sum[i] = (int)sum;
+        a.sum[place] = (int)sum;
     }
 }
 
