@@ -34,7 +34,7 @@ func TestABaseByItsName(t *testing.T) {
 
 	t.Setenv("HF_HUB_OFFLINE", "")
 	code, stdout, stderr := run(t, "init", privateImages(t, 11), "--nominal-size", "300", "--base", name, "--out", drafted)
-	if code != 0 || !strings.Contains(stderr, "download "+name+": 1/1 MB") || !strings.Contains(stdout, "base "+name) || !bytes.Contains(read(t, drafted), []byte(pinned)) {
+	if code != 0 || !strings.Contains(stderr, "download "+name+": 1/1 MB") || !strings.Contains(stdout, "base model "+name) || !bytes.Contains(read(t, drafted), []byte(pinned)) {
 		t.Fatalf("exit code %d\n%s", code, stderr)
 	}
 	h.Close()

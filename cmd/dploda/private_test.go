@@ -228,6 +228,7 @@ func checkNoAccuracy(t *testing.T, out, stdout, stderr string) {
 	t.Helper()
 	page := string(read(t, out, "share", "report.html"))
 	for name, text := range map[string]string{"report": string(read(t, out, "share", "report.json")), "page": page, "summary": stdout} {
+		text = strings.ReplaceAll(text, "accuracy on its training images", "") // which are synthetic
 		if strings.Count(text, "accuracy") > strings.Count(text, "dploda accuracy") || strings.Contains(text, "centroid") {
 			t.Errorf("the %s of private data has accuracies:\n%s", name, text)
 		}
