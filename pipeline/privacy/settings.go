@@ -55,7 +55,7 @@ The owner also published a rough estimate of the number of units, which this sta
 {{end}}{{with .Crop}}    cropped to: {{index . 0}}x{{index . 1}}
 {{end}}{{with .Cohort}}    cohort:     {{.}}
 {{end}}
-{{with .Cohort}}If images of new people are added to the data set later, they can form a new *cohort* with a privacy budget of its own. This run used cohort {{.}}.
+{{with .Cohort}}The owner can divide a growing data set into *cohorts* that have no unit in common, such as one for each year's new patients. This run read only cohort {{.}}, and every budget in this statement is that cohort's.
 
 {{end}}{{if .RegionKinds}}For masks and boxes, only the names of the categories are public. The masks and boxes themselves are protected like the pixels.
 

@@ -157,7 +157,7 @@ func (p StatementPhase) SideCoordinates() string {
 		return ""
 	}
 	cost := float64(p.DeltaGrid)/float64(p.GradientDeltaGrid) - 1
-	return fmt.Sprintf("each unit contributes more than its gradient: it also reports %s. These extra values are part of the same clipped vector, so ε covers them. They leave a little less room for the gradient, which makes it %.2g %% noisier",
+	return fmt.Sprintf("each unit contributes more than its gradient: it also reports %s. These extra values are scaled to take up a small part of Δ, so ε covers them. In return, the gradient is %.2g %% noisier",
 		strings.Join(what, " and "), 100*cost)
 }
 
@@ -183,11 +183,11 @@ var (
 		"assumes that the machines that made this folder, and their disks, can be trusted",
 		secretDestroyed,
 		"does not cover other uses of the same images. If another installation of dploda has trained on them, for example, its ε adds to this one",
-		"does not cover runs on edited copies of these images. dploda recognises an image only by its exact pixels, so a scaled, cropped or re-encoded copy could be given a second budget. So could another image of the same person",
+		"does not cover runs on edited copies of these images. dploda recognises an image only by its exact pixels, so a scaled, cropped or re-encoded copy could be given a second budget. Another image of the same person could also get a second budget",
 		"does not cover the settings that the owner declared public, such as the names of the classes and the size of the images",
-		"protects everything that belongs to an image: its path, pixels, labels and annotations, its unit, and whether it is a training or a test image. " +
+		"protects everything that belongs to an image: its path, pixels, labels and annotations, any patient id, and whether it is a training or a test image. " +
 			"dploda lists these facts in a private table, the manifest, with one row for each image. " +
-			"Two data sets count as neighbours if their manifests differ only in one unit. " +
+			"The guarantee compares two manifests that are equal except for one unit's rows. " +
 			"The owner can print the manifest with 'dploda inspect data --list'",
 		"does not cover how the manifest was prepared before the run, for example how labels were matched to image files",
 		"does not hide that the images passed the input checks, because a run starts only if they do",

@@ -96,7 +96,7 @@ The owner of the images can raise that total later. A newer copy of the ledger, 
 
 The run had several *phases*, each of which trained one model or took one measurement in a series of steps.
 In each step, every sampled {{.Protected}} contributes a vector, such as a gradient. That vector is first clipped to the clip norm. For exact arithmetic, it is then multiplied by a large factor and
-rounded to integers. Δ is the L2 sensitivity of the integer vectors. The vectors are added up exactly. The sum gets Gaussian noise with the standard deviation σ, also rounded to integers.
+rounded to integers. Δ is the L2 sensitivity of the integer vectors, which is about the clip norm times that factor. The vectors are added up exactly. The sum gets Gaussian noise with the standard deviation σ, also rounded to integers.
 Each step is recorded in the ledger before its noised sum is used.
 
 | phase | mechanism | sampling rate | noise multiplier (σ / Δ) | σ | Δ | clip norm | length of the vector | steps recorded | steps planned | spare steps |
@@ -176,7 +176,7 @@ func (s *Statement) InWords() string {
 	for _, bound := range s.Membership {
 		fmt.Fprintf(&b, " A test with a false-positive rate of %s has a true-positive rate of at most %s.", bound.Accused(), bound.Found())
 	}
-	b.WriteString(" For a blind guess, the two rates would be equal. These bounds are for this run alone. " +
+	b.WriteString(" For a blind guess, the two rates would be equal. These bounds are computed from this run's actual noise, so they are tighter than what ε and δ alone imply. They do not include other runs. " +
 		"The guarantee hides individuals, so the results can still show patterns that many people in the data share.")
 	return b.String()
 }

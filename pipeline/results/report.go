@@ -281,6 +281,9 @@ func (r *Report) summariseScore(line func(label, format string, args ...any)) {
 		return
 	}
 	line("on held-out real images", "%s", s.Sentence())
+	if s.Interval != nil {
+		line("", "(ranges are 99 %% intervals for noise and test size; the noise can make the figures below disagree)")
+	}
 	if s.Balanced() {
 		line("", "%s", s.AccuracySentence())
 	}
@@ -288,8 +291,5 @@ func (r *Report) summariseScore(line func(label, format string, args ...any)) {
 		for _, class := range c.Classes {
 			line("  recall of "+terminal.Harmless(class.Name), "%s", class.Sentence())
 		}
-	}
-	if s.Interval != nil {
-		line("", "The ranges are 99 %% intervals, which allow for privacy noise and the size of the test set. Because of the noise, the figures may not agree with each other.")
 	}
 }

@@ -78,7 +78,7 @@ func newGuide(r *phase.Run) *guide {
 	}
 	p.Info = phase.Info{
 		Name: name, Cheaper: "lower guide.share", File: File, Dispensable: true,
-		Note:     "This phase privately learns the typical features of each class, which will guide the drawing of the synthetic images.",
+		Note:     "This phase privately measures each class's average image statistics, such as textures. The synthetic images will be optimised to match them.",
 		Releases: File + " holds each class's noised count, and the noised means of its texture statistics and edge maps. It also holds a classifier fitted to noised sums. These are used to make each synthetic image look like its class",
 	}
 	p.mentionBlocks()

@@ -88,8 +88,8 @@ func (l Link) CohortSize() int { return l.Steering.Cohort }
 func (l Link) ClassCounts() []float32 { return l.texture().counts }
 
 func (l Link) Note() string {
-	return "The synthetic images got their detail last: their pixels were optimised (steered) to match a model of their class, called the guide. " +
-		"The guide consists of " + l.statistics() + " and a linear classifier, both fitted to the private images with differential privacy. " +
+	return "In the last stage of drawing, the pixels of each synthetic image were optimised (steered) to make it more typical of its class. " +
+		"This used the class's " + l.statistics() + " and a linear classifier, both fitted to the private images with differential privacy. " +
 		"Steered images may be easier to classify than real ones, so use them to train a classifier and not to test it."
 }
 

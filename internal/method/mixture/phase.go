@@ -127,8 +127,8 @@ func (f *fit) Starts() (draw func(class, ordinal int, random *draws.Stream) []fl
 }
 
 func (p *mixturePhase) Report(_ context.Context, o *phase.Outcome) (section.Section, error) {
-	summary := "Each synthetic image starts as a random draw from a Gaussian mixture model, which gives it a rough layout and colours. " +
-		"The model was fitted to " + p.spec.subject() + " of the private images, with differential privacy."
+	summary := "In the first stage of drawing, a Gaussian mixture model gives each synthetic image a random rough layout and colours. The diffusion model then refines that image. " +
+		"The mixture was fitted to " + p.spec.subject() + " of the private images, with differential privacy."
 	return o.Summarise(summary), nil
 }
 

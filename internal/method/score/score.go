@@ -77,9 +77,9 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	}
 	m.Parallel = b.parallel
 	p.Info = phase.Info{Name: "score", Mechanisms: []plan.Mechanism{m}, Epsilon: b.epsilon, Cheaper: "lower score.epsilon", TestImages: c.TestImages}
-	p.Note = "This phase tests the classifier on real images that were not used in training."
+	p.Note = "This phase tests the classifier on real images that were kept out of training."
 	if b.parallel {
-		p.Note += " No image is used for both, so the run costs the larger of the two ε values (training or test), not their sum."
+		p.Note += " Training spent no ε on those images, so this test fits into the same budget."
 	}
 	if c.TestImages {
 		p.Releases = "the score counted the data folder's test images, which ε covers like the training images; that the folder has enough of them is a setting, declared public"
@@ -135,7 +135,7 @@ func (p *score) classNote() string {
 		return fmt.Sprintf("the score is measured on the folder's test images, where a class needs about %.0f %s for its recall to be measured", noise.ByClass.MinUnits(), p.run.Counted())
 	}
 	points := 100 * noise.Noise / float64(n)
-	text := fmt.Sprintf("accuracy will be measured on about %s %s that are held out of training. The privacy noise in that accuracy has a standard deviation of up to %.2g percentage points. A class needs about %.0f held-out %[2]s for its recall to be reported",
+	text := fmt.Sprintf("accuracy will be measured on about %s %s that are held out of training. The privacy noise in that accuracy has a standard deviation of up to %.2g percentage points. Classes with fewer than about %.0f held-out %[2]s, if you have any, will get no recall",
 		terminal.Grouped(n), p.run.Counted(), points, noise.ByClass.MinUnits())
 	if points > maxNoise {
 		text = "WARNING: " + text + ": raise score.held_out"

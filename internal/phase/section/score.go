@@ -140,7 +140,7 @@ func (s *Score) AccuracySentence() string {
 }
 
 func majoritySentence(class string, accuracy float64) string {
-	return fmt.Sprintf("always answering %q, the most common class in the test, gives %s", class, Percent(accuracy))
+	return fmt.Sprintf("a baseline that always answers %q, the most common class in the test, gets %s", class, Percent(accuracy))
 }
 
 // Inconclusive reports that the accuracy may be that of a constant answer.
