@@ -282,7 +282,7 @@ func (r *Report) summariseScore(line func(label, format string, args ...any)) {
 	}
 	line("on held-out real images", "%s", s.Sentence())
 	if s.Interval != nil {
-		line("", "(ranges are 99 %% intervals for noise and test size; the noise can make the figures below disagree)")
+		line("", "(Right and wrong answers were counted with privacy noise, so the figures may disagree. Ranges are 99 %% intervals.)")
 	}
 	if s.Balanced() {
 		line("", "%s", s.AccuracySentence())

@@ -112,16 +112,16 @@ func (s *Score) Sentence() string {
 	if c.Measured < len(c.Classes) {
 		over = fmt.Sprintf(", over only %d of %d classes", c.Measured, len(c.Classes))
 	}
-	return fmt.Sprintf("balanced accuracy %s, %s%s; chance level is %.3g %%",
+	return fmt.Sprintf("balanced accuracy %s %s%s; chance level is %.3g %%",
 		WithError(*c.BalancedAccuracy, c.Error, c.Interval), s.source(), over, 100/float64(c.Measured))
 }
 
 // source says how the score was measured.
 func (s *Score) source() string {
 	if s.Sites > 1 {
-		return fmt.Sprintf("measured with privacy noise at %d sites", s.Sites)
+		return fmt.Sprintf("by a noisy count at %d sites", s.Sites)
 	}
-	return "measured with privacy noise"
+	return "by a noisy count"
 }
 
 // AccuracySentence states the plain accuracy beside that of the best constant answer.
@@ -129,7 +129,7 @@ func (s *Score) AccuracySentence() string {
 	if s.Accuracy == nil {
 		return "too few held-out units for the noise of their count"
 	}
-	text := "accuracy " + WithError(*s.Accuracy, s.Error, s.Interval) + ", " + s.source()
+	text := "accuracy " + WithError(*s.Accuracy, s.Error, s.Interval) + " " + s.source()
 	if c := s.ByClass; c != nil && c.MajorityAccuracy != nil {
 		return text + "; " + majoritySentence(c.Majority, *c.MajorityAccuracy)
 	}
