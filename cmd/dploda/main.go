@@ -20,6 +20,7 @@ import (
 	"github.com/dploda/dploda/internal/run/setup/forecast"
 	"github.com/dploda/dploda/internal/system/logs"
 	"github.com/dploda/dploda/internal/system/safeguard"
+	_ "github.com/dploda/dploda/internal/system/safeguard/early"
 )
 
 // Exit codes. A service that a signal ends has done its work, and exits with exitOK.

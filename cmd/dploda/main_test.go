@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"syscall"
@@ -22,6 +23,8 @@ import (
 func TestMain(m *testing.M) {
 	if filepath.Base(os.Args[0]) != "dploda" {
 		testtier.Setup(4)
+		debug.SetTraceback("all") // package early has switched traces off in this process too
+		os.Unsetenv("GOTRACEBACK")
 		for _, name := range []string{"CLUSTER", "IDENTITY", "TOKEN", "CACHE", "DATA_DIR"} { // of whoever runs the tests
 			os.Unsetenv("DPLODA_" + name)
 		}
