@@ -8,9 +8,11 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -31,9 +33,17 @@ const (
 	exitStopped = 3 // by a signal, before the work was done
 )
 
+// collectRarelyAtFirst spares short commands most collections, of which a small heap has one every few megabytes.
+// The ballast counts as live, but is never touched and so takes no memory. It is gone before a run's heap peaks.
+func collectRarelyAtFirst() {
+	ballast := make([]byte, 64<<20)
+	time.AfterFunc(2*time.Second, func() { runtime.KeepAlive(ballast) })
+}
+
 func main() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(forecast.GarbagePercent)
+		collectRarelyAtFirst()
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// A second signal ends the program at once: no moment is a wrong one.
