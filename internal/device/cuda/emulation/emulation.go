@@ -55,9 +55,11 @@ func folder() string {
 
 var testedPackage, _ = os.Getwd() // before a test changes it
 
+// cache is chosen before a TestMain can move TMPDIR, so that all packages' tests share it.
+var cache = filepath.Join(os.TempDir(), fmt.Sprintf("dploda-emulation-%d", os.Getuid()))
+
 // build links the kernels of one file with the emulation.
 func build(kernels string, link ...string) (string, error) {
-	cache := filepath.Join(os.TempDir(), fmt.Sprintf("dploda-emulation-%d", os.Getuid()))
 	if err := os.MkdirAll(cache, 0o700); err != nil {
 		return "", err
 	}
@@ -86,19 +88,19 @@ func build(kernels string, link ...string) (string, error) {
 		if source == kernels {
 			headers = append(headers, others...)
 		}
-		object, err := compile(cache, append(headers, source), "-c", "-std=c++23", "-O2", "-ffp-contract=off", "-fno-math-errno", "-fPIC", "-fvisibility=hidden",
+		object, err := compile(append(headers, source), "-c", "-std=c++23", "-O2", "-ffp-contract=off", "-fno-math-errno", "-fPIC", "-fvisibility=hidden",
 			"-fsanitize=alignment", "-fno-sanitize-recover", "-DEMULATED", "-I"+here, "-I"+shared, "-x", "c++", source)
 		if err != nil {
 			return "", err
 		}
 		link = append(link, object)
 	}
-	return compile(cache, nil, append(link, "-pthread")...)
+	return compile(nil, append(link, "-pthread")...)
 }
 
 // compile returns what g++ makes with these arguments. The file's name is a hash
 // of them and of the files that it is made from.
-func compile(cache string, from []string, args ...string) (string, error) {
+func compile(from []string, args ...string) (string, error) {
 	hash := sha256.New()
 	fmt.Fprintf(hash, "%q", args)
 	for _, path := range from {
