@@ -6,13 +6,13 @@ import (
 	"image"
 	"image/color"
 	"image/draw"
-	"image/png"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/internal/data/testfiles"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
@@ -49,12 +49,9 @@ func maskedImages(h hospital) []string {
 	for i := range 300 {
 		mask := image.NewGray(image.Rect(0, 0, 24, 24))
 		draw.Draw(mask, image.Rect(4, 4, 12+i%9, 12+i%11), image.NewUniform(color.White), image.Point{}, draw.Src)
-		var file bytes.Buffer
-		if err := png.Encode(&file, mask); err != nil {
-			h.t.Fatal(err)
-		}
+		file := testfiles.PNG(h.t, mask)
 		name := fmt.Sprint(i, ".png")
-		h.write(file.Bytes(), "cells", "masks", name)
+		h.write(file, "cells", "masks", name)
 		h.write(read(h.t, h.path("drawn", "platelet", name)), "cells", "images", name)
 	}
 	if h.name == "south" {

@@ -1,16 +1,16 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
 	"image"
-	"image/png"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/dploda/dploda/internal/data/testfiles"
 )
 
 // writeNoise writes an image of random pixels, which depend on the seed alone.
@@ -20,14 +20,11 @@ func writeNoise(t *testing.T, path string, seed int) {
 	for i := range m.Pix {
 		m.Pix[i] = uint8(random.IntN(256))
 	}
-	var b bytes.Buffer
-	if err := png.Encode(&b, m); err != nil {
-		t.Fatal(err)
-	}
+	b := testfiles.PNG(t, m)
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(path, b.Bytes(), 0o600); err != nil {
+	if err := os.WriteFile(path, b, 0o600); err != nil {
 		t.Fatal(err)
 	}
 }

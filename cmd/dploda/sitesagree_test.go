@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"image"
 	"image/color"
-	"image/png"
 	"math/rand/v2"
 
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/dploda/dploda/internal/data/testfiles"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/network/sites/broker"
 	"github.com/dploda/dploda/internal/network/sites/transport"
@@ -33,11 +33,8 @@ func (h hospital) writeTable(pixel func() color.Color, header string, rows ...st
 		for at := range 16 * 16 {
 			picture.Set(at%16, at/16, pixel())
 		}
-		var file bytes.Buffer
-		if err := png.Encode(&file, picture); err != nil {
-			h.t.Fatal(err)
-		}
-		h.write(file.Bytes(), "ward-7", fmt.Sprint(i, ".png"))
+		file := testfiles.PNG(h.t, picture)
+		h.write(file, "ward-7", fmt.Sprint(i, ".png"))
 		table += fmt.Sprintf("%d.png,%s\n", i, rows[i%len(rows)])
 	}
 	h.write([]byte(table), "ward-7", "labels.csv")

@@ -1,10 +1,8 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
 	"image"
-	"image/png"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -13,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/internal/data/testfiles"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
@@ -32,7 +31,7 @@ func TestTutorial(t *testing.T) {
 	work := t.TempDir()
 	writeTintedClasses(t, filepath.Join(work, "cells"), 200)
 	env := append(os.Environ(), "XDG_STATE_HOME="+t.TempDir(), "XDG_CACHE_HOME="+t.TempDir(),
-		"PYTHONPATH="+filepath.Join(root, "python", "src"), "PYTHONDONTWRITEBYTECODE=1",
+		"PYTHONPATH="+filepath.Join(root, "python", "src"),
 		"DPLODA_FINETUNE_STEPS=2", "DPLODA_FINETUNE_BATCH=64", "DPLODA_MIXTURE_COMPONENTS=1", "DPLODA_GUIDE_STEPS=5",
 		"DPLODA_SAMPLE_IMAGES=32", "DPLODA_SAMPLE_STEPS=2", "DPLODA_EVALUATE_EPOCHS=1")
 
@@ -95,11 +94,8 @@ func writeTintedClasses(t *testing.T, folder string, perClass int) {
 					m.Pix[p] = uint8(random.IntN(64))
 				}
 			}
-			var file bytes.Buffer
-			if err := png.Encode(&file, m); err != nil {
-				t.Fatal(err)
-			}
-			if err := os.WriteFile(filepath.Join(folder, class, fmt.Sprint(i, ".png")), file.Bytes(), 0o600); err != nil {
+			file := testfiles.PNG(t, m)
+			if err := os.WriteFile(filepath.Join(folder, class, fmt.Sprint(i, ".png")), file, 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}

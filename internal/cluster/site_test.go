@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"image"
 	"image/color"
-	"image/png"
 	"log/slog"
 	"net/http"
 	"os"
@@ -19,6 +18,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/data/testfiles"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/network/freeport"
@@ -231,11 +231,8 @@ func (s *testSite) images(grey uint8) string {
 				m.Pix[at] = grey + uint8(class*40+i) + uint8(at%28)
 			}
 			m.SetGray(i%28, i/28, color.Gray{255})
-			var b bytes.Buffer
-			if err := png.Encode(&b, m); err != nil {
-				s.t.Fatal(err)
-			}
-			if err := os.WriteFile(filepath.Join(folder, name, fmt.Sprint(i, ".png")), b.Bytes(), 0o600); err != nil {
+			b := testfiles.PNG(s.t, m)
+			if err := os.WriteFile(filepath.Join(folder, name, fmt.Sprint(i, ".png")), b, 0o600); err != nil {
 				s.t.Fatal(err)
 			}
 		}

@@ -6,14 +6,27 @@ import (
 	"image/color"
 	"image/jpeg"
 	"image/png"
+	"sync"
 	"testing"
 )
+
+// bufferPool keeps compressors, since making one takes far longer than encoding a small image.
+type bufferPool struct{ pool sync.Pool }
+
+var encoderBuffers bufferPool
+
+func (p *bufferPool) Put(b *png.EncoderBuffer) { p.pool.Put(b) }
+
+func (p *bufferPool) Get() *png.EncoderBuffer {
+	b, _ := p.pool.Get().(*png.EncoderBuffer)
+	return b
+}
 
 // PNG encodes an image.
 func PNG(t testing.TB, m image.Image) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	if err := png.Encode(&b, m); err != nil {
+	if err := (&png.Encoder{BufferPool: &encoderBuffers}).Encode(&b, m); err != nil {
 		t.Fatal(err)
 	}
 	return b.Bytes()

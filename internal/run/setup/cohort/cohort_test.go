@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"image"
-	"image/png"
 	"math/rand/v2"
 	"os"
 	"path"
@@ -20,6 +19,7 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/data/tags"
+	"github.com/dploda/dploda/internal/data/testfiles"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/inputs/drawn"
@@ -42,10 +42,9 @@ func folderOf(t *testing.T, files string) string {
 	for _, file := range strings.Fields(files) {
 		name, pixels, _ := strings.Cut(file, "=")
 		sum := sha256.Sum256([]byte(pixels))
-		var content bytes.Buffer
-		must(t, png.Encode(&content, &image.Gray{Pix: sum[:], Stride: 8, Rect: image.Rect(0, 0, 8, 4)}))
+		content := testfiles.PNG(t, &image.Gray{Pix: sum[:], Stride: 8, Rect: image.Rect(0, 0, 8, 4)})
 		path := filepath.Join(folder, "a", name+".png")
-		must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content.Bytes(), 0o600)))
+		must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o600)))
 	}
 	return folder
 }
@@ -332,10 +331,9 @@ func (c clinic) drawWith(file string, seed int, change func(at int, shade uint8)
 		to, shade := change(at, uint8(r.IntN(200)))
 		picture.Pix[to] = shade
 	}
-	var content bytes.Buffer
 	file = filepath.Join(c.folder, file)
-	must(c.t, errors.Join(png.Encode(&content, picture), os.MkdirAll(filepath.Dir(file), 0o700)))
-	must(c.t, os.WriteFile(file, content.Bytes(), 0o600))
+	must(c.t, os.MkdirAll(filepath.Dir(file), 0o700))
+	must(c.t, os.WriteFile(file, testfiles.PNG(c.t, picture), 0o600))
 }
 
 func (c clinic) init(o draft.Options) (*draft.Draft, error) {

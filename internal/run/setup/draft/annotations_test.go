@@ -1,11 +1,8 @@
 package draft
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 	"image"
-	"image/png"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +12,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/data/survey"
+	"github.com/dploda/dploda/internal/data/testfiles"
 	"github.com/dploda/dploda/internal/inputs"
 )
 
@@ -151,7 +149,6 @@ func writeMask(t *testing.T, file string, at int) {
 	t.Helper()
 	mask := image.NewGray(image.Rect(0, 0, 28, 28))
 	mask.Pix[at], mask.Pix[28+at], mask.Pix[56+at] = 255, 255, 255
-	var content bytes.Buffer
-	must(t, errors.Join(png.Encode(&content, mask), os.MkdirAll(filepath.Dir(file), 0o755)))
-	must(t, os.WriteFile(file, content.Bytes(), 0o644))
+	must(t, os.MkdirAll(filepath.Dir(file), 0o755))
+	must(t, os.WriteFile(file, testfiles.PNG(t, mask), 0o644))
 }

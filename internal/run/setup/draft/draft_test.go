@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"image"
 	"image/color"
-	"image/png"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/testfiles"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/inputs/drawn"
@@ -44,14 +44,11 @@ func writePNG(t rapid.TB, path string, h, w int, rgb bool, shade uint8) {
 		m.Set(0, 0, color.Gray{shade})
 		picture = m
 	}
-	var b bytes.Buffer
-	if err := png.Encode(&b, picture); err != nil {
-		t.Fatal(err)
-	}
+	b := testfiles.PNG(t, picture)
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(path, b.Bytes(), 0o644); err != nil {
+	if err := os.WriteFile(path, b, 0o644); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -229,10 +226,9 @@ func TestDraftOfDeepAndTransparentImages(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name string, m image.Image) {
 		t.Helper()
-		var b bytes.Buffer
-		must(t, png.Encode(&b, m))
+		b := testfiles.PNG(t, m)
 		must(t, os.MkdirAll(filepath.Join(dir, "a"), 0o755))
-		must(t, os.WriteFile(filepath.Join(dir, "a", name), b.Bytes(), 0o644))
+		must(t, os.WriteFile(filepath.Join(dir, "a", name), b, 0o644))
 	}
 	deep, clear := image.NewGray16(image.Rect(0, 0, 28, 28)), image.NewNRGBA(image.Rect(0, 0, 28, 28))
 	chalk := image.NewNRGBA(clear.Rect)
@@ -271,11 +267,10 @@ func TestDraftOfGreyStoredAsRGB(t *testing.T) {
 		for i := range 28 * 28 {
 			m.Set(i%28, i/28, pixel)
 		}
-		var b bytes.Buffer
-		must(t, png.Encode(&b, m))
+		b := testfiles.PNG(t, m)
 		dir := t.TempDir()
 		must(t, os.Mkdir(filepath.Join(dir, "a"), 0o755))
-		must(t, os.WriteFile(filepath.Join(dir, "a", "1.png"), b.Bytes(), 0o644))
+		must(t, os.WriteFile(filepath.Join(dir, "a", "1.png"), b, 0o644))
 		d, _ := draftOf(t, dir, Options{Epsilon: 8, Nominal: unsampled, Base: "builtin:demo"})
 		if said := strings.Join(d.notes.Texts(), "\n"); strings.Contains(said, "colours are lost") != want {
 			t.Errorf("of pixels %v it says %q", pixel, said)
@@ -304,11 +299,10 @@ func TestTheDefaultDraft(t *testing.T) {
 			for p := range 80 * 80 {
 				m.Set(p%80, p/80, map[bool]color.RGBA{false: {90, 90, 90, 255}, true: {200, 90, 10, 255}}[i < tc.coloured])
 			}
-			var b bytes.Buffer
-			must(t, png.Encode(&b, m))
+			b := testfiles.PNG(t, m)
 			class := filepath.Join(dir, []string{"a", "b"}[i%2])
 			must(t, os.MkdirAll(class, 0o755))
-			must(t, os.WriteFile(filepath.Join(class, fmt.Sprintf("%d.png", i)), b.Bytes(), 0o644))
+			must(t, os.WriteFile(filepath.Join(class, fmt.Sprintf("%d.png", i)), b, 0o644))
 		}
 		tc.options.Epsilon = 8
 		_, spec := draftOf(t, dir, tc.options)
