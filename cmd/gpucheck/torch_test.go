@@ -40,9 +40,7 @@ func TestPyTorchsCompiledWayHasEachExamplesGradient(t *testing.T) {
 	if python == "" {
 		t.Skip("set DPLODA_PYTHON to a Python with torch to run this test")
 	}
-	cmd := exec.Command(python, "-c", sameGradients)
-	cmd.Env = append(os.Environ(), "PYTHONDONTWRITEBYTECODE=1")
-	if out, err := cmd.CombinedOutput(); err != nil {
+	if out, err := exec.Command(python, "-c", sameGradients).CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

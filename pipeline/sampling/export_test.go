@@ -4,13 +4,13 @@ import (
 	"context"
 	"math"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/testkit/pythontest"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/pretrained"
@@ -214,29 +214,6 @@ func TestExportRemovesNothing(t *testing.T) {
 	}
 }
 
-// runAll runs programs one after another in one Python. Its arguments are
-// command lines, each ended by "--end".
-const runAll = `
-import runpy, sys
-line = []
-for word in sys.argv[1:]:
-    if word != "--end":
-        line.append(word)
-        continue
-    print("$", *line, flush=True)
-    sys.argv = line
-    sys.path[0] = "examples/python"
-    runpy.run_path(line[0], run_name="__main__")
-    line = []
-`
-
-// inPython runs all programs in the repository's root.
-func inPython(python string, args []string) (output []byte, err error) {
-	cmd := exec.Command(python, append([]string{"-c", runAll}, args...)...)
-	cmd.Dir, cmd.Env = filepath.Join("..", ".."), append(os.Environ(), "OMP_NUM_THREADS=1")
-	return cmd.CombinedOutput()
-}
-
 // TestPythonExamples: the programs in examples/python open what dploda writes,
 // and predict what dploda does, in real torch, diffusers and PEFT.
 func TestPythonExamples(t *testing.T) {
@@ -244,9 +221,9 @@ func TestPythonExamples(t *testing.T) {
 	if python == "" {
 		t.Skip("set DPLODA_PYTHON to a Python with diffusers, peft, torch, numpy and Pillow to run this test")
 	}
-	var args []string
+	var programs [][]string
 	program := func(name string, more ...string) {
-		args = append(append(append(args, filepath.Join("examples", "python", name)), more...), "--end")
+		programs = append(programs, append([]string{filepath.Join("examples", "python", name)}, more...))
 	}
 	program("load_base.py", "model/pretrained/builtin/demo")
 	program("load_base.py", "model/pretrained/testdata/elsewhere/unet")
@@ -278,8 +255,10 @@ func TestPythonExamples(t *testing.T) {
 			program("load_adapter.py", peft, "--base", files.Base, "--check", check)
 		}
 	}
-	output, err := inPython(python, args)
-	if err != nil {
+	// The last program must fail. Another base of the same shape would load, and draw nothing that anybody trained.
+	program("load_adapter.py", "examples/python/golden", "--base", "model/pretrained/builtin/omniglot")
+	output, err := pythontest.Run(t, python, filepath.Join("..", ".."), programs...)
+	if err == nil || !strings.Contains(string(output), "the adapter was not trained on model/pretrained/builtin/omniglot, ") {
 		t.Fatalf("%v\n%s", err, output)
 	}
 	for _, want := range []string{
@@ -289,12 +268,6 @@ func TestPythonExamples(t *testing.T) {
 		if !strings.Contains(string(output), want) {
 			t.Errorf("no %q in\n%s", want, output)
 		}
-	}
-	// Another base of the same shape would load, and draw nothing that anybody trained.
-	args = nil
-	program("load_adapter.py", "examples/python/golden", "--base", "model/pretrained/builtin/omniglot")
-	if refused, err := inPython(python, args); err == nil || !strings.Contains(string(refused), "the adapter was not trained on model/pretrained/builtin/omniglot, ") {
-		t.Errorf("another base: %v\n%s", err, refused)
 	}
 	for text, want := range map[string]int{"largest difference to dploda's predictions": 7, "largest difference to dploda's images": 3} {
 		if n := strings.Count(string(output), text); n != want {

@@ -172,7 +172,7 @@ func steerInPyTorch(t *testing.T, python string, all ...map[string]any) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(python, "-B", "-c", steeredInPyTorch)
+	cmd := exec.Command(python, "-c", steeredInPyTorch)
 	cmd.Stdin = bytes.NewReader(cases)
 	output, err := cmd.CombinedOutput()
 	if t.Logf("%s", output); err != nil {

@@ -114,7 +114,7 @@ func TestPyTorchPaintsAlike(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(python, "-B", "-c", paintedInPyTorch)
+	cmd := exec.Command(python, "-c", paintedInPyTorch)
 	cmd.Stdin = bytes.NewReader(input)
 	if output, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v: %s", err, output)

@@ -76,7 +76,7 @@ func TestPyTorchSamplesAlike(t *testing.T) {
 	if err != nil || encoding != nil {
 		t.Fatal(err, encoding)
 	}
-	cmd := exec.Command(python, "-B", "-c", sampledInPyTorch)
+	cmd := exec.Command(python, "-c", sampledInPyTorch)
 	cmd.Stdin = bytes.NewReader(input)
 	if output, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v: %s", err, output)

@@ -96,7 +96,7 @@ func TestPyTorchLoadsTheContrastCNN(t *testing.T) {
 	for i := range test.Len() {
 		pixels.Write(test.Image(i))
 	}
-	cmd := exec.Command(python, "-B", "-c", printAnswers, path, fmt.Sprint(spottedSide))
+	cmd := exec.Command(python, "-c", printAnswers, path, fmt.Sprint(spottedSide))
 	cmd.Dir, cmd.Stdin = filepath.Join("..", "..", "..", "examples", "python"), &pixels
 	output, err := cmd.CombinedOutput()
 	want := strings.Trim(fmt.Sprint(predicted), "[]")

@@ -2,9 +2,10 @@ package encoder
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/dploda/dploda/internal/testkit/pythontest"
 )
 
 // published downloads a model and writes its features of random images beside it.
@@ -33,11 +34,15 @@ func TestPublishedModels(t *testing.T) {
 	if python == "" {
 		t.Skip("set DPLODA_PYTHON to a Python with timm, torch and safetensors, and a way to the hub, to run this test")
 	}
-	for _, name := range []string{"timm/resnet18.a1_in1k", "timm/resnet50.a1_in1k"} {
-		folder := t.TempDir()
-		if output, err := exec.Command(python, "-c", published, name, folder).CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, output)
-		}
+	folders := map[string]string{"timm/resnet18.a1_in1k": t.TempDir(), "timm/resnet50.a1_in1k": t.TempDir()}
+	var programs [][]string
+	for name, folder := range folders {
+		programs = append(programs, []string{"-c", published, name, folder})
+	}
+	if output, err := pythontest.Run(t, python, ".", programs...); err != nil {
+		t.Fatalf("%v\n%s", err, output)
+	}
+	for name, folder := range folders {
 		compareWithGolden(t, folder, filepath.Join(folder, "golden.safetensors"))
 		if n, err := Load(folder, DefaultSide); err != nil || n.Licence != "apache-2.0" {
 			t.Errorf("%s: licence %q (%v)", name, n.Licence, err)

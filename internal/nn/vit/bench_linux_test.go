@@ -40,7 +40,7 @@ func startPeer(b *testing.B, name string) peer {
 	if python == "" {
 		b.Skip("set DPLODA_PYTHON to a Python with what tools/bench_vit.py needs, and a way to the hub, to run this benchmark")
 	}
-	cmd := exec.Command(python, "-B", filepath.Join("..", "..", "..", "tools", "bench_vit.py"), "facebook/dinov2-small", name)
+	cmd := exec.Command(python, filepath.Join("..", "..", "..", "tools", "bench_vit.py"), "facebook/dinov2-small", name)
 	ask, answers := must(cmd.StdinPipe())(b), bufio.NewReader(must(cmd.StdoutPipe())(b))
 	cmd.Stderr = os.Stderr
 	check(b, cmd.Start())

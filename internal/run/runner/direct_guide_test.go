@@ -96,7 +96,7 @@ func TestPyTorchLoadsADirectGuide(t *testing.T) {
 	o := RunOptions{Out: t.TempDir(), State: t.TempDir(), Data: barredFolder(t), TestSeed: new(uint64(1))}
 	report, err := Run(t.Context(), directGuideSpec(t, "count: 4", "count: 1"), o, nil)
 	must(t, err)
-	cmd := exec.Command(python, "-B", "-c", classifyIdx, filepath.Join(o.Out, "share", results.ClassifierFile), o.Data)
+	cmd := exec.Command(python, "-c", classifyIdx, filepath.Join(o.Out, "share", results.ClassifierFile), o.Data)
 	cmd.Dir = filepath.Join("..", "..", "..", "examples", "python")
 	output, err := cmd.CombinedOutput()
 	if want := fmt.Sprintf("accuracy %.4f", *report.ClassifierAccuracy); err != nil || !strings.Contains(string(output), want) {

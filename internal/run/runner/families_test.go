@@ -2,8 +2,6 @@ package runner
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/internal/testkit/familytest"
+	"github.com/dploda/dploda/internal/testkit/pythontest"
 	"github.com/dploda/dploda/model/denoiser"
 )
 
@@ -96,7 +95,7 @@ func TestABaseThatDrawsNoiseIsRefusedBeforeSpending(t *testing.T) {
 func TestPyTorchStartsFromTheMixturesOnMONAI(t *testing.T) {
 	python, base := pythonWithDiffusers(t), t.TempDir()
 	must(t, familytest.Untrained(t, "MONAI").Save(base))
-	script := "import sys\n"
+	var programs [][]string
 	for _, refined := range []bool{false, true} {
 		spec, opts := fromMixture(t, 1)
 		if refined {
@@ -108,11 +107,9 @@ func TestPyTorchStartsFromTheMixturesOnMONAI(t *testing.T) {
 		_, err := Run(t.Context(), spec, opts, nil)
 		must(t, err)
 		share := filepath.Join(opts.Out, "share")
-		script += fmt.Sprintf("sys.argv[1:] = %q, %q\n%s", share, filepath.Join(share, "samples.npz"), drawFromMixture)
+		programs = append(programs, []string{"-c", drawFromMixture, share, filepath.Join(share, "samples.npz")})
 	}
-	cmd := exec.Command(python, "-c", script)
-	cmd.Env = append(os.Environ(), "OMP_NUM_THREADS=1", "HF_HOME="+t.TempDir())
-	if output, err := cmd.CombinedOutput(); err != nil {
+	if output, err := pythontest.Run(t, python, ".", programs...); err != nil {
 		t.Errorf("%v: %s", err, output)
 	}
 }

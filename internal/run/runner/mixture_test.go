@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/method/mixture/latent"
 	"github.com/dploda/dploda/internal/run/runplan"
+	"github.com/dploda/dploda/internal/testkit/pythontest"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/sampling"
@@ -146,16 +146,13 @@ func drawInPyTorch(t *testing.T, python, script string, spec *config.RunSpec, op
 		return out
 	}
 	share, example := filepath.Join(opts.Out, "share"), filepath.Join("..", "..", "..", "examples", "python", "sample.py")
-	for _, arguments := range [][]string{
-		{"-c", script, export(sampling.ExportDiffusers), filepath.Join(share, "samples.npz")},
-		{"-c", script, share, filepath.Join(share, "samples.npz")},
-		{example, share, "--base", spec.Base, "--check", filepath.Join(export(sampling.ExportCheck), sampling.CheckFile)},
-		{example, share, "--base", spec.Base, "--out", filepath.Join(t.TempDir(), "images.npz")},
-	} {
-		cmd := exec.Command(python, arguments...)
-		cmd.Env = append(os.Environ(), "OMP_NUM_THREADS=1", "PYTHONDONTWRITEBYTECODE=1", "HF_HOME="+t.TempDir())
-		if output, err := cmd.CombinedOutput(); err != nil {
-			t.Errorf("%v: %s", err, output)
-		}
+	output, err := pythontest.Run(t, python, ".",
+		[]string{"-c", script, share, filepath.Join(share, "samples.npz")},
+		[]string{"-c", script, export(sampling.ExportDiffusers), filepath.Join(share, "samples.npz")},
+		[]string{example, share, "--base", spec.Base, "--check", filepath.Join(export(sampling.ExportCheck), sampling.CheckFile)},
+		[]string{example, share, "--base", spec.Base, "--out", filepath.Join(t.TempDir(), "images.npz")},
+	)
+	if err != nil {
+		t.Errorf("%v: %s", err, output)
 	}
 }

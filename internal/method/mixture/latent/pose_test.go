@@ -67,7 +67,7 @@ func inPyTorch(t *testing.T, script string, input any) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(python, "-B", "-c", script)
+	cmd := exec.Command(python, "-c", script)
 	cmd.Env, cmd.Stdin = append(os.Environ(), "PYTHONPATH=."), bytes.NewReader(text)
 	if output, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v: %s", err, output)
