@@ -36,7 +36,7 @@ func TestAConstantAnswerIsNotPraised(t *testing.T) {
 		for range 200 {
 			s := released(random, sigma, counts{2970, 0}, counts{0, 30})
 			summary := (&results.Report{Score: s}).Summary("run")
-			if s.Advice() == "" || !strings.Contains(summary, `the largest class, "a", gives`) || *s.ByClass.MajorityAccuracy < 0.9 || s.Wrong < 0 || s.ByClass.Classes[1].Units < 0 {
+			if s.Advice() == "" || !strings.Contains(summary, `"a", the most common class in the test, gets`) || *s.ByClass.MajorityAccuracy < 0.9 || s.Wrong < 0 || s.ByClass.Classes[1].Units < 0 {
 				t.Fatalf("at noise %g:\n%s", sigma, summary)
 			}
 		}

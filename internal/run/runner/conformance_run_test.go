@@ -135,7 +135,7 @@ func (l tapped) Apply(step uint64, noised []int32) error {
 }
 
 // samplingTimes are the lines of a report that time the drawing of images from the released model, and the training on them.
-var samplingTimes = regexp.MustCompile(`(?m)^.*("(sample|classifier)":|"samples_per_second":|<td>(sample|sampling|classifier)</td>).*$`)
+var samplingTimes = regexp.MustCompile(`(?m)^.*("(sample|classifier)":|"samples_per_second":|<td>(time of the stage "(sample|classifier)"|speed of generating images)</td>).*$`)
 
 // Two runs whose learners get the same sums leave the same files, though the second has other
 // images, fewer of them, and none of one class.

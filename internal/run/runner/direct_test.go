@@ -247,7 +247,7 @@ func TestPlanOfADirectClassifier(t *testing.T) {
 	must(t, err)
 	text := f.Text()
 	if h := f.Rows[1].Hours; f.Nominal != 180 || h.Total != h.Finetune || !(h.Total > 0) || strings.Contains(text, forecast.ConsiderDirect) ||
-		!strings.Contains(text, "ε 2: IMPOSSIBLE") || !strings.Contains(text, "lower score.epsilon") || !strings.Contains(text, "measured on about 120 held-out images") {
+		!strings.Contains(text, "ε 2: IMPOSSIBLE") || !strings.Contains(text, "lower score.epsilon") || !strings.Contains(text, "measured on about 120 images that are held out") {
 		t.Error(text)
 	}
 	if _, err := json.Marshal(f); err != nil {
