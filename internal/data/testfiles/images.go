@@ -22,8 +22,14 @@ func (p *bufferPool) Get() *png.EncoderBuffer {
 	return b
 }
 
+// fataler is what the tests of packages testing and rapid have in common.
+type fataler interface {
+	Helper()
+	Fatal(args ...any)
+}
+
 // PNG encodes an image.
-func PNG(t testing.TB, m image.Image) []byte {
+func PNG(t fataler, m image.Image) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	if err := (&png.Encoder{BufferPool: &encoderBuffers}).Encode(&b, m); err != nil {
