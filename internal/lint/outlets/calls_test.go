@@ -226,7 +226,7 @@ var allowedCalls = map[string]string{
 	`internal/run/pretraining: obs.Note(fmt.Sprintf("%s is lost (%s); its part of the step is done by the others", lost.Worker, lost.Cause))`:                          "in pre-training, on public images",
 	`internal/run/runner: d.obs.Note("the network predicts values that are not numbers: its images are black")`:                                                        "of released weights",
 	`internal/run/runner: w.obs.Note("share/ keeps birth times that tell the run's duration: hand out a copy (cp -r)")`:                                                noImages,
-	`internal/run/runner: j.obs.Note("the real images are private, so any accuracy on them is reported only with noise")`:                                                         noImages,
+	`internal/run/runner: j.obs.Note("the real images are private, so any accuracy on them is reported only with noise")`:                                              noImages,
 	`internal/run/runner: p.obs.Note("WARNING: " + finding)`:                                                                                                           "of the public base's own samples",
 	`internal/run/runner: p.obs.Note(caution)`:                                                                                                                         "what the config leaves unused, a constant sentence",
 	`internal/run/runner: o.Owner(terminal.Harmless(remark))`:                                                                                                          "for the terminal alone, and says so: TestRunOnAnImageFolder",
