@@ -34,7 +34,7 @@ func (g *Generator) Compile() (_ *Compiled, err error) {
 		Guidance: float32(g.Settings.Guidance), Autoguidance: g.Settings.Autoguidance, EndNoise: g.endNoise(),
 		Key: g.Key, Threads: g.Device.Streams(g.Threads), Loaders: g.Loaders(), Unrounded: g.Settings.Unrounded && g.networkIsLast(),
 	}}
-	if c.Denoiser, err = g.denoiser(); err != nil {
+	if c.Denoiser, err = g.Denoiser(); err != nil {
 		return nil, err
 	}
 	c.Denoiser.Adapted = &device.Pool{Executable: c.Denoiser.Adapted}

@@ -96,9 +96,9 @@ func Range(from, to int) iter.Seq[int] {
 // GridColumns is how many images of a class a picture shows.
 const GridColumns = 8
 
-// denoiser compiles the network with the adapters. It also compiles it without them if autoguidance needs that, or if
+// Denoiser compiles the network with the adapters. It also compiles it without them if autoguidance needs that, or if
 // they are off at some timesteps.
-func (g *Generator) denoiser() (*diffusion.Denoiser, error) {
+func (g *Generator) Denoiser() (*diffusion.Denoiser, error) {
 	d := &diffusion.Denoiser{
 		Times: g.Times, Lanes: g.Device.Lanes(), NoLabel: len(g.Classes),
 		Time:              g.Base.Config.TimeTable(g.Base.Traits.Timesteps),

@@ -2,7 +2,9 @@ package runner
 
 import (
 	"errors"
+	"math"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
@@ -109,6 +111,48 @@ func TestProbeTakesAWorkersMemory(t *testing.T) {
 		r.dev, r.Spec.Workers.Threads = crowded{r.dev}, threads
 		if err := probe(t.Context(), r.Plan, r.dev, newExecutor(r.Spec, r.opts).probeThreads); (err == nil) != fits {
 			t.Errorf("%d threads of a worker and room for one: %v", threads, err)
+		}
+	}
+}
+
+// metered is a device that adds up the memory of its streams, and refuses one beyond its room.
+type metered struct {
+	device.Device
+	taken *atomic.Int64
+	room  int64
+}
+
+func (m metered) Compile(l *device.OpList) (device.Executable, error) {
+	exe, err := m.Device.Compile(l)
+	return meteredExecutable{exe, m}, err
+}
+
+type meteredExecutable struct {
+	device.Executable
+	device metered
+}
+
+func (e meteredExecutable) NewStream() (device.Stream, error) {
+	if e.device.taken.Add(e.Memory().ArenaPerStream) > e.device.room {
+		return nil, errors.New("out of memory")
+	}
+	return e.Executable.NewStream()
+}
+
+// A device with room for the network or the decoder, but not for both, would fail after the last step.
+func TestTheBaseCheckTakesTheMemoryOfSampling(t *testing.T) {
+	t.Parallel()
+	p := preparedRun(t, promptedSpec(t, "kind: loda"), tinyImages(t, 60, 1))
+	dev := p.dev
+	sampling := metered{dev, new(atomic.Int64), math.MaxInt64}
+	g, err := p.Untrained(sampling, 1)
+	must(t, err)
+	_, err = g.Sample(t.Context(), 1)
+	must(t, err)
+	for room, fits := range map[int64]bool{sampling.taken.Load(): true, sampling.taken.Load() - 1: false} {
+		p.dev = metered{dev, new(atomic.Int64), room}
+		if err := checkBase(t.Context(), p); (err == nil) != fits {
+			t.Errorf("room for %d of %d bytes: %v", room, sampling.taken.Load(), err)
 		}
 	}
 }

@@ -82,6 +82,9 @@ func withGarbage(live int64) int64 { return live + live*GarbagePercent/100 }
 // in each. l may be nil.
 func Memory(r *runplan.Plan, l *Latents) (int64, error) {
 	worker, err := workerMemory(r)
+	if err != nil {
+		return 0, err
+	}
 	w, d := r.Spec.Workers, r.Spec.Data
 	processes, readers := int64(1), int64(1)
 	var live int64
@@ -91,12 +94,17 @@ func Memory(r *runplan.Plan, l *Latents) (int64, error) {
 		live = coordinatorMemory(r)
 	}
 	if l != nil {
-		worker = max(worker, r.HostBytes(0)+max(l.EncoderBytes, l.DecoderBytes))
-		live += processes * l.MemoryBytes
+		network, err := denoiserMemory(r)
+		if err != nil {
+			return 0, err
+		}
+		// Sampling keeps the network's streams while it decodes.
+		worker = max(worker, r.HostBytes(0)+max(l.EncoderBytes, network+l.DecoderBytes))
+		live += processes * (l.MemoryBytes + 4*int64(r.Base.Autoencoder.Parameters()))
 	}
 	live += int64(w.Count) * worker
 	// The footprint is measured, and has its garbage.
-	return withGarbage(live) + readers*dataset.Footprint(d.Kind, d.NominalSize, r.Base.Codec().Image.Len()), err
+	return withGarbage(live) + readers*dataset.Footprint(d.Kind, d.NominalSize, r.Base.Codec().Image.Len()), nil
 }
 
 // coordinatorMemory returns the bytes of the networks that a coordinator holds in a process of its own.
@@ -130,4 +138,26 @@ func workerMemory(r *runplan.Plan) (int64, error) {
 	m, threads := exe.Memory(), runplan.Streams(r.Spec.Workers)
 	onEach := m.Streams(threads / runplan.Cards(r.Spec.Workers)) // one GPU must have room for these
 	return m.Weights + int64(onEach)*(m.ArenaPerStream+m.GradientPerStream) + r.HostBytes(threads) + cache, nil
+}
+
+// denoiserMemory compiles the networks of sampling and returns what they take in a worker, in bytes.
+func denoiserMemory(r *runplan.Plan) (bytes int64, err error) {
+	w := r.Spec.Workers
+	g, err := r.Untrained(choice.Current(), runplan.Threads(w))
+	if err != nil {
+		return 0, err
+	}
+	d, err := g.Denoiser()
+	if err != nil {
+		return 0, err
+	}
+	streams := int64(d.Adapted.Memory().Streams(runplan.Streams(w) / runplan.Cards(w)))
+	for _, exe := range []device.Executable{d.Adapted, d.Base} {
+		if exe != nil {
+			m := exe.Memory()
+			bytes += m.Weights + streams*m.ArenaPerStream
+			device.Close(exe)
+		}
+	}
+	return bytes, nil
 }

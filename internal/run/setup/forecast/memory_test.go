@@ -1,11 +1,18 @@
 package forecast
 
 import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 
+	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/run/runplan"
+	"github.com/dploda/dploda/internal/testkit/familytest"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 func TestMemoryCountsTheGuidesCacheAndItsGarbage(t *testing.T) {
@@ -31,5 +38,75 @@ func TestMemoryCountsTheGuidesCacheAndItsGarbage(t *testing.T) {
 		if got := memory(data+"guide: {format: 6}") - memory(data); got < want || got > want+want/10 {
 			t.Errorf("%sthe guide adds %d bytes, want %d", data, got, want)
 		}
+	}
+}
+
+// plannedMemory is of a run on a text-to-image base, with one thread.
+func plannedMemory(t *testing.T, base string, side int, keys string) (*runplan.Plan, *Latents, int64) {
+	t.Helper()
+	spec, err := config.ParseRun("run.yaml", fmt.Appendf(nil, `
+data: {kind: idx, public: true, class_names: [a, b], nominal_size: 1000, transform: {channels: rgb, resize: [%[2]d, %[2]d]}}
+base: %[1]s
+image: [3, %[2]d, %[2]d]
+evaluate: {classifiers: []}
+workers: {count: 1, threads: 1}
+%[3]s`, base, side, keys), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := runplan.Resolve(spec)
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, err := LatentsOf(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	bytes, err := Memory(r, l)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r, l, bytes
+}
+
+// The sampler has a second network where the adapters are off at some timesteps.
+func TestMemoryCountsTheNetworksBesideTheDecoder(t *testing.T) {
+	for keys, networks := range map[string]int64{"": 1, "finetune: {time_range: [0, 0.5]}": 2} {
+		r, l, _ := plannedMemory(t, familytest.StableDiffusion(t), 32, keys)
+		g, err := r.Untrained(choice.Current(), 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		exe, err := g.Network()
+		if err != nil {
+			t.Fatal(err)
+		}
+		l.DecoderBytes = 12e9
+		sampling, err := Memory(r, l)
+		l.EncoderBytes, l.DecoderBytes = l.DecoderBytes, 0
+		encoding, err2 := Memory(r, l)
+		want := withGarbage(networks*exe.Memory().ArenaPerStream) * 3 / 4 // without adapters it is a little smaller
+		if err := errors.Join(err, err2); err != nil || sampling-encoding < want {
+			t.Errorf("%q: sampling takes %d bytes beside the decoder, want %d or more; %v", keys, sampling-encoding, want, err)
+		}
+	}
+}
+
+// Stable Diffusion's autoencoder decodes 512 pixels in one piece, which takes far more than training a small U-Net does.
+func TestMemoryCountsTheUntiledDecoder(t *testing.T) {
+	testtier.Need(t, "plans the true size")
+	published := filepath.Join(os.Getenv("DPLODA_MODELS"), "sd-vae-ft-mse")
+	if _, err := os.Stat(published); err != nil {
+		t.Skip("set DPLODA_MODELS to a folder that holds sd-vae-ft-mse to run this test")
+	}
+	base := t.TempDir()
+	vae := filepath.Join(base, "vae")
+	if err := errors.Join(os.CopyFS(base, os.DirFS(familytest.StableDiffusion(t))), os.RemoveAll(vae), os.Symlink(published, vae)); err != nil {
+		t.Fatal(err)
+	}
+	_, l, got := plannedMemory(t, base, 512, "")
+	t.Logf("the decoder takes %d MB of %d MB", l.DecoderBytes/1e6, got/1e6)
+	if l.DecoderBytes < 10e9 || got < withGarbage(l.DecoderBytes) {
+		t.Error("that is too little")
 	}
 }
