@@ -13,6 +13,10 @@ const methodLoDA = "loda"
 // maxLoDASteps are the most that have paid. Further time goes to the batch and to copies.
 const maxLoDASteps = 320
 
+// The rate suits the shipped bases. Networks as wide as ADM get a lower one, since an adapter's first weights shrink with the
+// root of its input channels, and Adam's steps do not. Source: that reasoning, and no trial.
+const shippedChannels, wideChannels = 64, 256
+
 // lodaAlone changes the default settings to adapters alone, which draw from pure noise. The values are those
 // of the measured runs (docs/results/paper.md). channels are those of the base's widest level.
 func lodaAlone(s *config.RunSpec, channels int, grouped bool) {
@@ -20,9 +24,6 @@ func lodaAlone(s *config.RunSpec, channels int, grouped bool) {
 		batch, steps, rate = 512, 200, 0.02
 		// In units times ε: less lowers the learning rate, and more allows twice the rank.
 		signalForRate, signalForRank = 60_000, 500_000
-		// The rate suits the shipped bases. Networks as wide as ADM get a lower one, since an adapter's first weights shrink with the
-		// root of its input channels, and Adam's steps do not. Source: that reasoning, and no trial.
-		shippedChannels, wideChannels = 64, 256
 	)
 	a, f, signal := &s.Adapter, &s.Finetune, float64(s.Nominal())*s.Privacy.Epsilon
 	s.Mixture, s.Guide, s.Regions = nil, nil, nil
@@ -44,17 +45,40 @@ func lodaAlone(s *config.RunSpec, channels int, grouped bool) {
 	s.Evaluate.Epochs = 12
 }
 
-// textToImage changes the settings for Stable Diffusion. They are not measured: layers and learning rate are those of
-// DP-LDM's published recipe (Lyu et al. 2023, arXiv 2305.15759).
-func textToImage(s *config.RunSpec) {
-	const mostRate = 2e-3
-	a, f := &s.Adapter, &s.Finetune
-	a.Targets, a.ClassMultiplier = []string{"attention"}, 1
-	setLearningRate(f, min(f.LearningRate, mostRate))
+// textToImage changes the settings for a base that takes prompts. channels are as in lodaAlone.
+func textToImage(s *config.RunSpec, channels int) {
+	s.Adapter.ClassMultiplier = 1
 	if s.Mixture != nil {
+		adaptAttention(s)
 		return
 	}
-	// Adapters for all timesteps are what load_lora_weights gives. Guidance needs the empty prompt trained, too.
-	f.TimeRange, f.TimePower, f.LabelDrop = []float64{0, 1}, 1, 0.1
-	s.Sample = config.Sample{Images: 1000, Sampler: "dpm++", Steps: 20, Guidance: 1}
+	f := &s.Finetune
+	f.TimeRange = []float64{0, 1} // adapters for all timesteps are what load_lora_weights gives
+	s.Sample.Images = 1000
+	if channels <= wideChannels {
+		adaptNarrow(s)
+		return
+	}
+	adaptAttention(s)
+	f.TimePower, f.LabelDrop = 1, 0.1 // guidance needs the empty prompt trained, too
+	s.Sample.Sampler, s.Sample.Steps, s.Sample.Guidance = "dpm++", 20, 1
+}
+
+// adaptAttention is for Stable Diffusion at its published size. It is not measured: layers and learning rate are those of
+// DP-LDM's published recipe (Lyu et al. 2023, arXiv 2305.15759).
+func adaptAttention(s *config.RunSpec) {
+	const mostRate = 2e-3
+	s.Adapter.Targets = []string{"attention"}
+	setLearningRate(&s.Finetune, min(s.Finetune.LearningRate, mostRate))
+}
+
+// adaptNarrow is for a network that knows too little for that recipe. Its convolutions must learn the images, and its attention
+// the classes. Half the rank keeps the noise of so many layers down.
+func adaptNarrow(s *config.RunSpec) {
+	// A narrow text-to-image base gets this learning rate, since it has no class embedding that could learn faster than the adapters.
+	// Source: trials on Fashion-MNIST with the base of tools/small_stable_diffusion.py.
+	const narrowRate = 0.03
+	a := &s.Adapter
+	a.Targets, a.Rank, a.Alpha = []string{"conv", "attention"}, a.Rank/2, a.Alpha/2
+	setLearningRate(&s.Finetune, narrowRate)
 }

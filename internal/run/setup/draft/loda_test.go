@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -38,6 +39,23 @@ func TestAWideBaseLearnsMoreSlowly(t *testing.T) {
 		s := config.RunSpec{Data: config.Data{NominalSize: 25_000}, Privacy: config.Privacy{Epsilon: 10}}
 		if lodaAlone(&s, channels, false); s.Finetune.LearningRate != want {
 			t.Errorf("%d channels: the rate is %v, not %v", channels, s.Finetune.LearningRate, want)
+		}
+	}
+}
+
+func TestOnlyAWideTextToImageBaseGetsThePublishedRecipe(t *testing.T) {
+	for channels, want := range map[int]string{
+		64:   "[conv attention] of rank 2 at 0.03, times [0 1] to the 0.6; ddpm with guidance 0 and label drop 0",
+		1280: "[attention] of rank 4 at 0.002, times [0 1] to the 1; dpm++ with guidance 1 and label drop 0.1",
+	} {
+		s := config.RunSpec{Data: config.Data{NominalSize: 25_000}, Privacy: config.Privacy{Epsilon: 10}, Adapter: config.Adapter{Rank: 4, Alpha: 4}}
+		lodaAlone(&s, channels, false)
+		textToImage(&s, channels)
+		a, f := s.Adapter, s.Finetune
+		got := fmt.Sprintf("%v of rank %d at %v, times %v to the %v; %s with guidance %v and label drop %v",
+			a.Targets, a.Rank, f.LearningRate, f.TimeRange, f.TimePower, s.Sample.Sampler, s.Sample.Guidance, f.LabelDrop)
+		if got != want {
+			t.Errorf("%d channels: %s", channels, got)
 		}
 	}
 }

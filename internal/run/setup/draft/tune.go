@@ -75,11 +75,12 @@ func setTuned(r *phase.Run, grouped bool) error {
 	if err := recommend(r, grouped); err != nil {
 		return err
 	}
+	channels := slices.Max(r.Base.Layout().Levels)
 	if adaptersAlone {
-		lodaAlone(s, slices.Max(r.Base.Layout().Levels), grouped)
+		lodaAlone(s, channels, grouped)
 	}
 	if r.Base.Text != nil {
-		textToImage(s)
+		textToImage(s, channels)
 	}
 	s.Sample.Images = boundImages(r, s.Sample.Images)
 	if len(r.Classes) == 1 { // there is nothing to classify
