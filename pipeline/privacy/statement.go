@@ -172,7 +172,7 @@ var (
 	}
 	otherUsesScored = []string{
 		otherUses[0],
-		`the phase "` + domain.PhaseScore + `" tested a classifier on held-out images, and counted its right and wrong answers with noise. Every figure that the report gives about real images comes from these counts`,
+		`the phase "` + domain.PhaseScore + `" tested a classifier on held-out images, and counted its right and wrong answers with noise. Every accuracy, recall and class size that the report gives for real images comes from this phase's noised counts`,
 	}
 	otherUsesPublic = []string{
 		"a keyed hash of each image (HMAC-SHA256) is kept in the run's private folder",
@@ -182,7 +182,7 @@ var (
 		"holds against anyone who reads this folder, even if they know all the other images in the data set",
 		"assumes that the machines that made this folder, and their disks, can be trusted",
 		secretDestroyed,
-		"does not cover other uses of the same images. If another installation of dploda has trained on them, for example, its ε adds to this one",
+		"does not cover other uses of the same images. If dploda has trained on them with another ledger (its record of spending), for example, that ε adds to this one",
 		"does not cover runs on edited copies of these images. dploda recognises an image only by its exact pixels, so a scaled, cropped or re-encoded copy could be given a second budget. Another image of the same person could also get a second budget",
 		"does not cover the settings that the owner declared public, such as the names of the classes and the size of the images",
 		"protects everything that belongs to an image: its path, pixels, labels and annotations, any patient id, and whether it is a training or a test image. " +
