@@ -138,6 +138,7 @@ func TestPyTorchStartsFromTheMixture(t *testing.T) {
 }
 
 // drawInPyTorch samples a finished run by its export, which a script judges, and by the example.
+// The share must hold the same pipeline.
 func drawInPyTorch(t *testing.T, python, script string, spec *config.RunSpec, opts RunOptions) {
 	export := func(format string) string {
 		out := filepath.Join(t.TempDir(), format)
@@ -146,9 +147,14 @@ func drawInPyTorch(t *testing.T, python, script string, spec *config.RunSpec, op
 		return out
 	}
 	share, example := filepath.Join(opts.Out, "share"), filepath.Join("..", "..", "..", "examples", "python", "sample.py")
+	pipeline, shared := export(sampling.ExportDiffusers), filesUnder(t, share)
+	for name, content := range filesUnder(t, pipeline) {
+		if name != "README.md" && !bytes.Equal(content, shared[name]) {
+			t.Errorf("share/ has another %s than the export", name)
+		}
+	}
 	output, err := pythontest.Run(t, python, ".",
-		[]string{"-c", script, share, filepath.Join(share, "samples.npz")},
-		[]string{"-c", script, export(sampling.ExportDiffusers), filepath.Join(share, "samples.npz")},
+		[]string{"-c", script, pipeline, filepath.Join(share, "samples.npz")},
 		[]string{example, share, "--base", spec.Base, "--check", filepath.Join(export(sampling.ExportCheck), sampling.CheckFile)},
 		[]string{example, share, "--base", spec.Base, "--out", filepath.Join(t.TempDir(), "images.npz")},
 	)
