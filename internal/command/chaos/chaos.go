@@ -1,8 +1,8 @@
 // Package chaos starts a cluster of real processes on this machine, gives it one
 // job after another, disturbs it at random, and holds what it must keep: no step
-// is released that was not charged, none with two states, all replicas have the
-// same ledger, and every job ends with the files of an undisturbed run. It does
-// the like to the sites of a joint run and their relay.
+// is released that was not charged, none is committed with two states, all replicas
+// have the same ledger, and every job ends with the files of an undisturbed run. It
+// does the like to the sites of a joint run and their relay.
 //
 // The random choices are a function of a seed. When they strike depends on the
 // machine, so the same seed repeats the schedule and not every interleaving.
