@@ -218,7 +218,7 @@ def test_hugging_face_shards_with_masks():
     for name, part in ("train-00000-of-00002", IMAGES[:20]), ("train-00001-of-00002", IMAGES[20:]), ("test-00000-of-00001", 255 - IMAGES[:10]):
         parquet.write_table(arrow.table(dict(label=[png(mask(BOX))] * len(part), pixel_values=list(map(png, part)))), place(f"data/{name}.parquet"))
     said = read()
-    assert "40 images" in said and "10 held out" in said and outlined() == [BOX]
+    assert "40 images" in said and "10 separate test images" in said and outlined() == [BOX]
 
 
 def test_yolo_beside_its_images_in_a_tar_archive():
