@@ -1,9 +1,12 @@
 package draft
 
 import (
+	"slices"
+
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/internal/run/setup/forecast"
+	"github.com/dploda/dploda/model/adapter"
 )
 
 // fewestSteps is how far steps are given up for a larger batch.
@@ -47,6 +50,9 @@ func smallerAdapters(s *config.RunSpec) []config.Adapter {
 	for a.Rank > leastRank {
 		a.Rank, a.Alpha = a.Rank/2, a.Alpha/2
 		all = append(all, a)
+	}
+	if slices.Contains(a.Targets, adapter.TargetAttention) { // a text-to-image base learns the classes nowhere else
+		return all
 	}
 	a.Targets = layoutTargets
 	return append(all, a)

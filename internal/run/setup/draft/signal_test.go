@@ -2,6 +2,7 @@ package draft
 
 import (
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/internal/run/setup/forecast"
+	"github.com/dploda/dploda/internal/testkit/familytest"
 )
 
 // draftedPlan is what a run makes of the text that init writes.
@@ -45,6 +47,15 @@ func TestInitWritesWhatARunAcceptsOrSaysHowManyUnitsWould(t *testing.T) {
 	must(t, err)
 	if _, r := draftedPlan(t, Options{Method: methodLoDA, Nominal: units}); forecast.RefusedForNoise(r) {
 		t.Errorf("the %d images that it asks for are refused too", units)
+	}
+}
+
+// With fewer layers the noise would be small enough, but the run would spend ε and learn no class.
+func TestATextToImageBaseKeepsItsAttentionHoweverFewTheUnits(t *testing.T) {
+	t.Parallel()
+	_, r := draftedPlan(t, Options{Method: methodLoDA, Nominal: 60, Base: familytest.StableDiffusion(t)})
+	if !slices.Contains(r.Spec.Adapter.Targets, "attention") || !forecast.RefusedForNoise(r) {
+		t.Errorf("60 images are accepted, or attention is not adapted:\n%s", r.Spec.Resolved())
 	}
 }
 
