@@ -2,6 +2,9 @@
 
 The run has ten images and declares a million, so nearly every batch is empty. It prints the wall time and the
 processor time of a step, early in the run and at its end. All state is in a temporary folder. Linux only.
+
+With --passes, DPLODA must be built with the tag simulated. The run then has full batches on a GPU that takes no time,
+and the script also prints the processor time for each forward and backward pass. It downloads google/ddpm-cifar10-32.
 """
 
 import argparse
@@ -34,6 +37,24 @@ finetune: {{batch: 20, steps: {steps}}}
 sample: {{images: 2, steps: 1}}
 evaluate: {{classifiers: []}}
 """
+PASSES_CONFIG = """name: passes
+privacy: {{epsilon: 8, delta: 1e-07, domain: empty}}
+data:
+  kind: folder
+  folder: {folder}
+  split: {{train: .}}
+  class_names: [a, b]
+  nominal_size: {images}
+  skip_checks: [noise]
+  transform: {{channels: rgb, resize: [32, 32]}}
+image: [3, 32, 32]
+base: hf:google/ddpm-cifar10-32
+adapter: {{rank: 4}}
+finetune: {{batch: {batch}, steps: {steps}, copies: {copies}}}
+sample: {{images: 2, steps: 1}}
+evaluate: {{classifiers: []}}
+"""
+IMAGES, BATCH, COPIES = 6000, 2048, 4  # with --passes; so many images are kept on the disk, as a real set would be
 WARM_UP = 5  # steps that are not measured
 PATIENCE = 300  # seconds without progress, after which the measurement fails
 
@@ -90,10 +111,10 @@ class Site:
         return [self.lines, 1000 * time.monotonic(), *processor]
 
 
-def write_images(folder: pathlib.Path) -> None:
+def write_images(folder: pathlib.Path, count: int) -> None:
     """Writes random grey images of 16 pixels as BMP files."""
     header = b"BM" + struct.pack("<IIIIiiHH24x", 54 + 768, 0, 54, 40, 16, 16, 1, 24)
-    for i in range(10):
+    for i in range(count):
         path = folder / "ab"[i % 2] / f"{i}.bmp"
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(header + bytes(level for level in os.urandom(256) for _ in range(3)))
@@ -119,13 +140,18 @@ def main() -> None:
     parser.add_argument("--steps", type=int, default=100, help="of the run")
     parser.add_argument("--window", type=int, default=100, help="steps that are measured at its start and at its end")
     parser.add_argument("--cluster", action="store_true", help="use three coordinators on this machine")
+    parser.add_argument("--passes", action="store_true", help="measure full batches on a simulated GPU")
     parser.add_argument("--port", type=int, default=7410, help="the first of the cluster's 26")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
         root, last = pathlib.Path(folder), WARM_UP + options.steps
         site = Site(os.path.abspath(options.program), root, stack)
-        write_images(root / "images")
-        (root / "run.yaml").write_text(CONFIG.format(folder=json.dumps(str(root / "images")), rank=options.rank, targets=options.targets, steps=last + WARM_UP))
+        write_images(root / "images", IMAGES if options.passes else 10)
+        values = {"rank": options.rank, "targets": options.targets, "images": IMAGES, "batch": BATCH, "copies": COPIES}
+        config = PASSES_CONFIG if options.passes else CONFIG
+        (root / "run.yaml").write_text(config.format(folder=json.dumps(str(root / "images")), steps=last + WARM_UP, **values))
+        if options.passes:
+            site.environment["DPLODA_DEVICE"] = "cuda"
         if options.cluster:
             start_cluster(site, options.port)
         site.command("domain", "register", "empty", "--epsilon", "8", "--delta", "1e-7")
@@ -140,6 +166,8 @@ def main() -> None:
             before, after = site.mark(metrics, first), site.mark(metrics, first + window)
             wall, *processor = ((b - a) / (after[0] - before[0]) for a, b in zip(before[1:], after[1:]))
             print(f"from step {first}: {wall:.1f} ms, processor {' + '.join(f'{p:.1f}' for p in processor)} ms", flush=True)
+            if options.passes:
+                print(f"  {1000 * sum(processor) / (BATCH * COPIES):.1f} µs of processor time a pass", flush=True)
         if not options.cluster:
             site.mark(metrics, last + WARM_UP)
             began = time.monotonic()
