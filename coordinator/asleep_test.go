@@ -15,8 +15,8 @@ import (
 // A leader stops at an arrow of the protocol, is deposed, and wakes up when
 // others have gone on without it, as after SIGSTOP or behind a partition. What it
 // still means to do achieves nothing: the run comes to the very bits, a Charge has
-// one noised sum at most on all disks together, a step is released with one state,
-// and the Charges that those who ceased to lead may have left behind are the only
+// one noised sum at most on all disks together, each state that reaches a worker has
+// its own Charge, and those that former leaders have left behind are the only
 // cost. With real noise two draws would be two sums and two states.
 func TestDeposedLeaderAchievesNothing(t *testing.T) {
 	t.Parallel()
@@ -125,19 +125,27 @@ func (c *testCluster) checkOneSum() {
 	}
 }
 
-// checkReleases: whoever led, the workers were given one state for each step.
+// checkReleases: whoever led, the workers were given one state for each step, and another one only for a charge whose
+// sum was lost.
 func (c *testCluster) checkReleases() {
 	c.t.Helper()
-	states := map[string][32]byte{}
+	steps, states, lost := map[string]bool{}, map[string]bool{}, 0
 	for _, r := range c.replicas {
 		for _, f := range r.fleets {
 			for _, rel := range f.releases {
-				key := fmt.Sprint(rel.Phase, rel.Step)
-				if before, ok := states[key]; ok && before != rel.StateHash {
-					c.t.Errorf("step %s was released with two states", key)
-				}
-				states[key] = rel.StateHash
+				steps[fmt.Sprint(rel.Phase, rel.Step)], states[fmt.Sprint(rel.Phase, rel.Step, rel.StateHash)] = true, true
 			}
 		}
+		if !r.killed {
+			run, _ := r.store.View().Run(r.x.id.ID)
+			surplus := 0
+			for _, p := range run.Phases {
+				surplus += p.Charges - p.Mechanism.Steps
+			}
+			lost = max(lost, surplus)
+		}
+	}
+	if len(states)-len(steps) > lost {
+		c.t.Errorf("%d steps were released with %d states, and %d charges were lost", len(steps), len(states), lost)
 	}
 }

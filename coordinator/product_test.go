@@ -113,7 +113,7 @@ func (c *testCluster) checkCharged() {
 
 // TestEveryFaultAtEveryArrow is the product of the faults and the arrows of a
 // step: whatever strikes when, the run ends in the undisturbed state on all
-// replicas, with one ledger, one noised sum a Charge and one state a release, and
+// replicas, with one ledger, one noised sum and one released state a Charge, and
 // nothing was released that was not charged.
 func TestEveryFaultAtEveryArrow(t *testing.T) {
 	t.Parallel()

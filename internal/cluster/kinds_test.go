@@ -400,7 +400,7 @@ func TestAJobGoesOnWithOtherWorkers(t *testing.T) {
 	if want := fmt.Sprintf("2 kinds of device could take part (%s, %s)", gpuKind, own); err != nil || !strings.Contains(string(statement), want) {
 		t.Errorf("the statement lacks %q: %v\n%s", want, err, statement)
 	}
-	if want := fmt.Sprintf("| %d / %[1]d + ", steps); !strings.Contains(string(statement), want) {
+	if want := fmt.Sprintf("| %d | %[1]d | ", steps); !strings.Contains(string(statement), want) {
 		t.Errorf("the statement lacks %q:\n%s", want, statement)
 	}
 }
