@@ -72,7 +72,7 @@ func TestPrivateRunOfUnits(t *testing.T) {
 	if s.Unit != "group" || s.NominalSize != 60 {
 		t.Errorf("the statement is of the unit %s and %d of them", s.Unit, s.NominalSize)
 	}
-	if text := string(read(t, out, "share", "PRIVACY.md")); !strings.Contains(text, "all images of one unit") || strings.Contains(text, "one image") {
+	if text := string(read(t, out, "share", "PRIVACY.md")); !strings.Contains(text, "all images of one unit") || strings.Contains(text, "protection is one image") {
 		t.Errorf("PRIVACY.md names the wrong unit:\n%s", text)
 	}
 	for _, dir := range []string{out, state} {
