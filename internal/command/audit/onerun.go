@@ -3,6 +3,7 @@ package audit
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"math"
@@ -88,12 +89,13 @@ func (o oneRun) run(ctx context.Context) ([]Row, error) {
 	if err != nil {
 		return nil, err
 	}
-	right, err := o.attack(ctx, training, o.multiplier, nil)
+	right, err := o.attack(ctx, training, flipCoins(o.images), o.multiplier, nil)
 	if err != nil {
 		return nil, err
 	}
-	// Without noise a run is admitted in test mode alone, whose ε is unlimited.
-	control, err := o.attack(ctx, training, noNoise, new(uint64(1)))
+	// Without noise a run is admitted in test mode alone, whose ε is unlimited. Its coins are fixed, so that
+	// it never fails by chance.
+	control, err := o.attack(ctx, training, fixedCoins(o.images), noNoise, new(uint64(1)))
 	if err != nil {
 		return nil, fmt.Errorf("control without noise: %w", err)
 	}
@@ -123,13 +125,21 @@ func (o oneRun) bound(right int) float64 {
 	return oneRunBound(o.images, o.guesses, right, o.delta, o.alarm)
 }
 
-// attack trains once at a noise multiplier and returns how many guesses were right.
-func (o oneRun) attack(ctx context.Context, training Training, multiplier float64, testSeed *uint64) (int, error) {
+// fixedCoins returns n coins that look fair, and are the same every time.
+func fixedCoins(n int) []bool {
+	coins := make([]bool, n)
+	for i := range coins {
+		coins[i] = sha256.Sum256(fmt.Append(nil, i))[0]&1 == 1
+	}
+	return coins
+}
+
+// attack trains once at a noise multiplier, on the canaries that are present, and returns how many guesses were right.
+func (o oneRun) attack(ctx context.Context, training Training, present []bool, multiplier float64, testSeed *uint64) (int, error) {
 	m, err := o.mechanism(training.Dim, o.steps, multiplier)
 	if err != nil {
 		return 0, err
 	}
-	present := flipCoins(o.images)
 	learner, err := training.NewLearner(m)
 	if err != nil {
 		return 0, err

@@ -138,6 +138,9 @@ func Training(method phase.Method, mechanism, canaries, steps int) (audit.Traini
 		unitOf[i] = uint32(i / each)
 	}
 	data, err := Images(r, len(unitOf))
+	if m := r.Spec.Mixture; err == nil && m != nil && m.Blobs && r.Encoder != nil {
+		data, err = withSpots(data)
+	}
 	var classifier []byte
 	if err == nil && r.Classifier != nil {
 		classifier, err = r.Classifier.Encode(r.Classifier.Initial(r.Spec.Seed))
