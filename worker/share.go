@@ -9,6 +9,7 @@ import (
 	"hash"
 	"math"
 
+	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/network/seal"
 	"github.com/dploda/dploda/internal/network/wire"
 	"github.com/dploda/dploda/ringallreduce"
@@ -67,6 +68,11 @@ func (s *session) receive(p *wire.Part) error {
 		}
 		s.part = *p
 		s.part.Data = nil
+		if shortcut := s.o.Connection.shortcut; shortcut != nil {
+			if parameters, ok := shortcut.Parameters(s.name, s.id, p); ok {
+				return s.haveAll(parameters, true)
+			}
+		}
 		s.received, s.digest, s.have = make([]byte, 0, p.Total), sha256.New(), 0 // as long as a coordinator has signed
 	}
 	if p.Offset != s.have || p.Total != s.part.Total {
@@ -76,10 +82,15 @@ func (s *session) receive(p *wire.Part) error {
 	s.digest.Write(p.Data)
 	s.have += uint64(len(p.Data))
 	if s.have == s.part.Total {
-		s.enqueue(s.load(s.part, s.received, s.digest.Sum(nil)))
-		s.received = nil
-		s.part.Total = complete
+		return s.haveAll(s.received, bytes.Equal(s.digest.Sum(nil), s.part.Digest[:]))
 	}
+	return s.acknowledge()
+}
+
+// haveAll ends the release under way.
+func (s *session) haveAll(parameters []byte, intact bool) error {
+	s.enqueue(s.load(s.part, parameters, intact))
+	s.received, s.have, s.part.Total = nil, s.part.Total, complete
 	return s.acknowledge()
 }
 
@@ -91,10 +102,10 @@ func (s *session) acknowledge() error {
 }
 
 // load puts parameters to use.
-func (s *session) load(p wire.Part, parameters, digest []byte) *item {
+func (s *session) load(p wire.Part, parameters []byte, intact bool) *item {
 	return &item{
 		do: func(context.Context) error {
-			if !bytes.Equal(digest, p.Digest[:]) {
+			if !intact {
 				return errors.New("the parameters were damaged on their way")
 			}
 			task := s.tasks[p.Phase]
@@ -208,6 +219,9 @@ func (s *session) scatter(ctx context.Context, p *assignment, link ringallreduce
 	defer clear(buffer)
 	sealed := make([]byte, len(buffer)+seal.TagSize)
 	return ringallreduce.Run(ctx, link, c, sum, func(h wire.Chunk, numbers []int32) error {
+		if shortcut := s.o.Connection.shortcut; shortcut != nil && shortcut.TakeChunk(s.name, s.id, p.Term, h, floatbits.View(numbers)) {
+			return nil
+		}
 		return s.data.Publish(shard, p.segment.Seal(sealed, ringallreduce.EncodeChunk(buffer, h, numbers)))
 	})
 }

@@ -26,8 +26,8 @@ import (
 // called by one goroutine at a time. Their errors reach the coordinator's log:
 // they must not name an example or a value.
 type Task interface {
-	// SetParameters loads what the phase's Learner published. It must not keep
-	// state.
+	// SetParameters loads what the phase's Learner published. It must neither change
+	// nor keep state.
 	SetParameters(state []byte) error
 
 	// Accumulate adds the contributions of the examples ids to sum, which comes
@@ -42,14 +42,23 @@ type Connection struct {
 	Identity *certs.Identity // the worker's own
 	run      string
 	dial     bus.Dialer
+	shortcut wire.Shortcut // nil unless the coordinator may be in this process
+}
+
+// Beside returns the connection of a worker whose process also has a coordinator's fleet.
+func (c Connection) Beside(fleet wire.Shortcut) Connection {
+	c.shortcut = fleet
+	return c
 }
 
 // Dial connects a worker process over TCP.
-func Dial(c bus.Credentials) Connection { return Connection{c.Identity, c.Run, c.Dial} }
+func Dial(c bus.Credentials) Connection {
+	return Connection{Identity: c.Identity, run: c.Run, dial: c.Dial}
+}
 
 // InProcess connects a goroutine of the coordinator's process.
 func InProcess(s *bus.Server, c bus.Credentials) Connection {
-	return Connection{c.Identity, c.Run, s.InProcess(c)}
+	return Connection{Identity: c.Identity, run: c.Run, dial: s.InProcess(c)}
 }
 
 // Options of a worker. Connection, Kind and NewTasks are required.

@@ -35,14 +35,6 @@ func (b *messageBus) server() bus.Managed {
 	return b.current
 }
 
-// at returns the embedded server if it runs, and url is its address. Otherwise it returns nil.
-func (b *messageBus) at(url string) *bus.Server {
-	if server, ok := b.server().(*bus.Server); ok && url == busURL(b.self.Bus) && !hasEnded(server) {
-		return server
-	}
-	return nil
-}
-
 // busURL is how workers are told of an embedded server at HOST:PORT.
 func busURL(address string) string { return "tls://" + address }
 

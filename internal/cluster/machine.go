@@ -7,12 +7,10 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/replica/peer"
 	"github.com/dploda/dploda/internal/system/clock"
@@ -78,13 +76,7 @@ func ServeMachine(ctx context.Context, o MachineOptions) error {
 	if id.Role != certs.Coordinator {
 		return o.serveWorker(ctx, id, reachable)
 	}
-	var coordinator atomic.Pointer[node]
-	o.Worker.within = func(url string) *bus.Server {
-		if n := coordinator.Load(); n != nil {
-			return n.bus.at(url)
-		}
-		return nil
-	}
+	o.Worker.beside = new(ownCoordinator)
 	group.Go(func() {
 		select {
 		case <-ctx.Done():
@@ -109,7 +101,7 @@ func ServeMachine(ctx context.Context, o MachineOptions) error {
 	})
 	a := o.Address
 	opened := func(n *node) {
-		coordinator.Store(n)
+		o.Worker.beside.node.Store(n)
 		// The coordinator holds the state folder's lock, so no second process overwrites this.
 		if err := disk.Write(o.Folder.served(), fmt.Appendln(nil, a, o.Link)); err != nil {
 			o.Log.Warn("this machine's address could not be saved", "cause", err)

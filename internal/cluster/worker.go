@@ -40,7 +40,7 @@ type WorkerOptions struct {
 	Admin                     string // HOST:PORT of health, metrics and profiles, or off
 	Log                       *slog.Logger
 
-	within func(url string) *bus.Server // as in bus.Credentials
+	beside *ownCoordinator // nil if the process has none
 }
 
 // A worker that has lost its cluster asks again after a moment, and then at
@@ -195,7 +195,10 @@ func attend(ctx context.Context, o WorkerOptions, client *api.Client, servers *s
 		servers.urls = urls
 	}
 	defer servers.learn(ctx, client, relearn)()
-	credentials := bus.Credentials{URLs: servers.urls, Run: o.Identity.Cluster, Identity: o.Identity, Memory: &servers.memory, Within: o.within}
+	credentials := bus.Credentials{URLs: servers.urls, Run: o.Identity.Cluster, Identity: o.Identity, Memory: &servers.memory}
+	if o.beside != nil {
+		credentials.Within = o.beside.serverAt
+	}
 	if err := credentials.Probe(); err != nil {
 		return err
 	}
@@ -205,9 +208,13 @@ func attend(ctx context.Context, o WorkerOptions, client *api.Client, servers *s
 			return prepare(o, provider, state, kind, job)
 		}})
 	}
+	connection := worker.Dial(credentials)
+	if o.beside != nil {
+		connection = connection.Beside(o.beside)
+	}
 	last := len(offers) - 1 // the most widespread arithmetic, which also passes a server without headers
 	return worker.Run(ctx, worker.Options{
-		Connection: worker.Dial(credentials), Sessions: servers.sessions,
+		Connection: connection, Sessions: servers.sessions,
 		Kind: offers[last].Kind, NewTasks: offers[last].NewTasks, Better: offers[:last],
 		Version: buildinfo.Version, JoinTimeout: joinTime, Logger: o.Log, Sound: choice.Process().Check,
 		Turn: state.loop.Ping, Left: func() { state.connected.Store(false) },

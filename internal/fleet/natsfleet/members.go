@@ -44,7 +44,8 @@ type member struct {
 	heard  time.Time
 	busy   time.Time // of its last wire.Busy
 
-	standby bool // see Fleet.share
+	standby   bool // see Fleet.share
+	inProcess bool // it has used the wire.Shortcut
 
 	transfer *transfer // under way to it, or nil
 	acked    uint64    // bytes of it

@@ -4,6 +4,9 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"maps"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/dploda/dploda/internal/fleet"
@@ -19,7 +22,7 @@ const window = 16
 // release is the newest parameters, kept for those that join later.
 type release struct {
 	fleet.Release
-	digest [32]byte
+	digest func() [32]byte // computed once, and only if the parameters travel
 }
 
 // transfer sends the newest release to some members on one subject.
@@ -28,6 +31,7 @@ type transfer struct {
 	sequence  uint64
 	release   *release
 	signature [64]byte // of what all parts have in common
+	announces bool     // the one part has neither data nor digest, since all receivers are in this process
 	next      uint64   // offset of the next part
 	whole     bool     // all parts are sent
 	receivers map[*member]bool
@@ -42,7 +46,14 @@ func (f *Fleet) Release(ctx context.Context, r fleet.Release) error {
 	if uint64(len(r.Parameters)) > wire.MaxParameters {
 		return fmt.Errorf("fleet: %d bytes of parameters, more than %d", len(r.Parameters), uint64(wire.MaxParameters))
 	}
-	t, err := f.broadcast(&release{Release: r, digest: sha256.Sum256(r.Parameters)})
+	newest := &release{r, sync.OnceValue(func() [32]byte { return sha256.Sum256(r.Parameters) })}
+	f.mu.Lock()
+	travels := !allInProcess(slices.Collect(maps.Values(f.members)))
+	f.mu.Unlock()
+	if travels {
+		newest.digest() // before the lock is taken again
+	}
+	t, err := f.broadcast(newest)
 	if err != nil {
 		return err
 	}
@@ -85,6 +96,7 @@ func (f *Fleet) broadcast(r *release) (*transfer, error) {
 func (f *Fleet) transferTo(subject string, members ...*member) *transfer {
 	t := &transfer{
 		subject: subject, sequence: f.sequence, release: f.newest,
+		announces: len(f.newest.Parameters) > wire.PartSize && allInProcess(members),
 		receivers: map[*member]bool{}, done: make(chan struct{}),
 	}
 	t.signature = seal.SignRelease(f.identity, f.subjects.Run, f.partOf(t))
@@ -108,6 +120,9 @@ func (f *Fleet) pump(t *transfer) {
 		return
 	}
 	total := uint64(len(t.release.Parameters))
+	if t.announces {
+		total = 0
+	}
 	credit := total
 	for m := range t.receivers {
 		credit = min(credit, m.acked)
@@ -124,10 +139,14 @@ func (f *Fleet) pump(t *transfer) {
 // partOf is what all parts of a transfer have in common. They are released and
 // travel in the clear.
 func (f *Fleet) partOf(t *transfer) *wire.Part {
-	return &wire.Part{
+	p := &wire.Part{
 		Term: f.o.Term, Sequence: t.sequence, Phase: t.release.Phase, Step: t.release.Step, State: t.release.StateHash,
-		Digest: t.release.digest, Total: uint64(len(t.release.Parameters)),
+		Total: uint64(len(t.release.Parameters)),
 	}
+	if !t.announces {
+		p.Digest = t.release.digest()
+	}
+	return p
 }
 
 // acknowledged takes credit back, or welcomes a member that has loaded all.

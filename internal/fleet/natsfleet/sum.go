@@ -31,8 +31,14 @@ func (f *Fleet) hearShard(msg *nats.Msg) {
 	if !ok {
 		return // as good as lost: the deadline finds it
 	}
-	header, payload, err := wire.OpenChunk(chunk)
-	if err != nil || !f.step.sum.Step(rank, header, payload) {
+	if header, payload, err := wire.OpenChunk(chunk); err == nil {
+		f.collect(rank, header, payload)
+	}
+}
+
+// collect adds a chunk to the sum of the step under way, unless it belongs to another.
+func (f *Fleet) collect(rank int, header wire.Chunk, payload []byte) {
+	if !f.step.sum.Step(rank, header, payload) {
 		return
 	}
 	f.step.begun, f.step.progress = true, time.Now()

@@ -20,18 +20,21 @@ import (
 	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/fleet/natsfleet"
 	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/network/wire"
 	"github.com/dploda/dploda/internal/system/clock"
+	"github.com/dploda/dploda/worker"
 )
 
 // Crew is the bus, the fleet and the workers that this process started.
 type Crew struct {
 	Fleet fleet.Fleet // nil in a cluster
 	// Provide returns the fleet of a term.
-	Provide func(term uint64) (fleet.Fleet, error)
-	Server  *bus.Local
-	cancel  context.CancelFunc
-	group   sync.WaitGroup
-	logger  *slog.Logger
+	Provide  func(term uint64) (fleet.Fleet, error)
+	Server   *bus.Local
+	shortcut wire.Shortcut
+	cancel   context.CancelFunc
+	group    sync.WaitGroup
+	logger   *slog.Logger
 
 	mu     sync.Mutex
 	least  int                     // fewer workers than this cannot go on
@@ -84,7 +87,7 @@ func Start(ctx context.Context, o Options, broken context.CancelCauseFunc) (_ *C
 		return nil, err
 	}
 	c.Fleet = opened // not before: an interface that holds a nil fleet is not nil
-	c.Provide = coordinator.Only(opened)
+	c.Provide, c.shortcut = coordinator.Only(opened), opened
 	for i := range o.Count {
 		credentials, err := c.Server.AddWorker(fmt.Sprintf("worker-%d", i+1))
 		if err != nil {
@@ -97,6 +100,11 @@ func Start(ctx context.Context, o Options, broken context.CancelCauseFunc) (_ *C
 		c.group.Go(func() { c.fail(start(ctx, c, credentials, choice.For(o.Kind).Part(i, o.Count))) })
 	}
 	return c, nil
+}
+
+// Connect returns the connection of a worker that is a goroutine.
+func (c *Crew) Connect(credentials bus.Credentials) worker.Connection {
+	return worker.InProcess(c.Server.Server, credentials).Beside(c.shortcut)
 }
 
 // OfCluster is the workers of a cluster, which others started.

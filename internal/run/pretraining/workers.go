@@ -78,7 +78,7 @@ func (p *pretrainer) startWorkers(ctx context.Context, spec *config.PretrainSpec
 		Run: run, Kind: p.dev.Kind(), Job: content, Count: opts.Workers, Need: 1, Processes: opts.Processes, Log: log,
 		Goroutine: func(ctx context.Context, c *crew.Crew, credentials bus.Credentials, dev *choice.Device) error {
 			return worker.Run(ctx, worker.Options{
-				Connection: worker.InProcess(c.Server.Server, credentials), Kind: p.dev.Kind(), Logger: log, Sound: dev.Check,
+				Connection: c.Connect(credentials), Kind: p.dev.Kind(), Logger: log, Sound: dev.Check,
 				NewTasks: func([]byte) (map[string]worker.Task, error) {
 					return given{start: spec.Start, coder: p.base.Autoencoder, latents: p.latents, dev: dev.Device, threads: threads}.tasks(ctx, spec, p.data)
 				},

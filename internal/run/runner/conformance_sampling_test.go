@@ -71,7 +71,7 @@ func (s *subject) coordinate(t *testing.T, units population) (recorders []*recor
 	workers, err := crew.Start(ctx, crew.Options{Run: id, Kind: dev.Kind(), Job: []byte("{}"), Count: 1, Need: 1, Log: log,
 		Goroutine: func(ctx context.Context, c *crew.Crew, credentials bus.Credentials, _ *choice.Device) error {
 			return worker.Run(ctx, worker.Options{
-				Connection: worker.InProcess(c.Server.Server, credentials), Kind: dev.Kind(), Logger: log,
+				Connection: c.Connect(credentials), Kind: dev.Kind(), Logger: log,
 				NewTasks: func([]byte) (map[string]worker.Task, error) { return tasks, nil },
 			})
 		}}, broken)

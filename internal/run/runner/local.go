@@ -84,7 +84,7 @@ func (l *local) hire(ctx context.Context, p *prepared, broken context.CancelCaus
 		factory := &tasks.Factory{Plan: p.Plan, Data: p.data, Latents: latents, Device: dev.Device, Threads: runplan.Threads(w)}
 		ctx = phase.WithProgress(ctx, func(share float64) { p.obs.encoded(share, time.Now()) })
 		return worker.Run(ctx, worker.Options{
-			Connection: worker.InProcess(c.Server.Server, credentials),
+			Connection: c.Connect(credentials),
 			NewTasks:   func([]byte) (map[string]worker.Task, error) { return factory.Tasks() },
 			Kind:       kind, Sound: dev.Check, Homogeneous: true, Logger: p.log,
 		})
