@@ -39,9 +39,8 @@ type Learner struct {
 	model     Model
 	mechanism plan.Mechanism // its ClipNorm is that of the step to come
 	rates     []float32      // learning rate of each step
-	optimizer optim.Optimizer
+	optimizer optim.Partwise
 	average   *optim.EMA
-	gradient  []float32 // scratch
 	curve     curve
 	history   history
 	adaptive  *adaptiveClip // nil: the clipping norm stays
@@ -49,7 +48,7 @@ type Learner struct {
 
 // NewLearner returns a learner that has taken no step.
 func NewLearner(f config.Finetune, m plan.Mechanism, model Model) (*Learner, error) {
-	l := &Learner{mechanism: m, model: model, Weights: model.Start, gradient: make([]float32, m.GradientDim())}
+	l := &Learner{mechanism: m, model: model, Weights: model.Start}
 	l.curve.absent = AbsentShare(f)
 	var err error
 	l.rates, err = optim.Schedule{Shape: optim.Linear, Peak: f.LearningRate, Final: f.FinalLearningRate, Steps: f.Steps}.Table()
@@ -114,39 +113,47 @@ func (l *Learner) Apply(step uint64, noised []int32) error {
 	if step >= uint64(len(l.rates)) {
 		return fmt.Errorf("step %d of %d", step, len(l.rates))
 	}
-	scale, square := l.mechanism.MeanScale(), 0.0
-	for i, v := range noised[:len(l.gradient)] {
-		g := float64(v) * scale
-		l.gradient[i] = float32(g)
-		square += float64(g * g)
-	}
-	l.curve.add(math.Sqrt(square), noised, l.mechanism)
 	if l.adaptive != nil {
 		if err := l.adaptive.correct(l.mechanism); err != nil {
 			return err
 		}
+	}
+	l.curve.add(l.step(noised[:len(l.Weights)], l.rates[step]), noised, l.mechanism)
+	if l.adaptive != nil {
 		l.mechanism.ClipNorm = l.adaptive.next(l.mechanism.ClipNorm, l.curve.clipped)
 	}
 	l.history.set(int(step)+1, l.Stats())
-	if err := l.step(l.rates[step]); err != nil {
-		return err
-	}
-	return l.average.Update(l.Weights)
+	return nil
 }
 
-// step moves the weights. An optimizer's step is linear in its rate, so scaling the Group's change by RateScale is the
-// same as scaling its rate.
-func (l *Learner) step(rate float32) error {
-	g := l.model.Group
-	group := l.Weights[g.Offset : g.Offset+g.Len]
-	before := slices.Clone(group)
-	if err := l.optimizer.Step(l.Weights, l.gradient, rate); err != nil || g.RateScale == 1 {
-		return err
+// partLen weights are moved at a time, so that each vector passes through the cache once.
+const partLen = 4096
+
+// step moves the weights and their average, and returns the norm of the mean gradient. An optimizer's step is linear in
+// its rate, so scaling the Group's change by RateScale is the same as scaling its rate.
+func (l *Learner) step(sum []int32, rate float32) (norm float64) {
+	optimize, average, g := l.optimizer.BeginStep(rate), l.average.BeginUpdate(), l.model.Group
+	scale, square := l.mechanism.MeanScale(), 0.0
+	gradient, before := make([]float32, partLen), make([]float32, partLen)
+	for at := 0; at < len(sum); at += partLen {
+		end := min(at+partLen, len(sum))
+		for i, v := range sum[at:end] {
+			mean := float64(v) * scale
+			gradient[i] = float32(mean)
+			square += float64(mean * mean)
+		}
+		var group []float32 // what this part has of it
+		if from, to := max(at, g.Offset), min(end, g.Offset+g.Len); from < to && g.RateScale != 1 {
+			group = l.Weights[from:to]
+		}
+		copy(before, group)
+		optimize(at, l.Weights[at:end], gradient[:end-at])
+		for i, w := range before[:len(group)] {
+			group[i] = w + float32(g.RateScale*(group[i]-w))
+		}
+		average(at, l.Weights[at:end])
 	}
-	for i, w := range before {
-		group[i] = w + float32(g.RateScale*(group[i]-w))
-	}
-	return nil
+	return math.Sqrt(square)
 }
 
 // Parameters implements coordinator.Learner.

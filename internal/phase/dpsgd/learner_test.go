@@ -110,7 +110,7 @@ data: {kind: idx, public: true, class_names: [a, b], nominal_size: 60}
 finetune: {batch: 16, steps: 4, clip: 0.1, copies: 1}
 `)), nil)
 	must(t, err)
-	const dim = 500
+	const dim = 2*partLen + 500
 	m, err := Mechanism("finetune", spec, dim, 1)
 	must(t, err)
 	l, err := NewLearner(spec.Finetune, m, Model{Start: make([]float32, dim), Encode: func([]float32) ([]byte, error) { return nil, nil }})
@@ -142,13 +142,32 @@ func TestLearnerDividesByThePublicConstant(t *testing.T) {
 	}
 }
 
+func TestAStepInPartsEqualsOneOfTheWholeVector(t *testing.T) {
+	for _, optimizer := range []string{"adam", "sgd"} {
+		changes := []string{"clip: 0.1,", "clip: 0.1, optimizer: " + optimizer + ","}
+		parts, whole := newLearner(t, changes...), newLearner(t, changes...)
+		for step, sum := range learnerSums(t) {
+			gradient := make([]float32, len(whole.Weights))
+			for i := range gradient {
+				gradient[i] = float32(float64(sum[i]) * whole.mechanism.MeanScale())
+			}
+			must(t, parts.Apply(uint64(step), sum))
+			must(t, whole.optimizer.Step(whole.Weights, gradient, whole.rates[step]))
+			must(t, whole.average.Update(whole.Weights))
+		}
+		if !slices.Equal(parts.Weights, whole.Weights) || !slices.Equal(parts.average.Average(), whole.average.Average()) {
+			t.Errorf("%s: the weights or their average differ", optimizer)
+		}
+	}
+}
+
 func TestAGroupHasItsOwnRate(t *testing.T) {
 	for _, optimizer := range []string{"adam", "sgd"} {
 		at := func(rate string) *Learner {
 			return newLearner(t, "clip: 0.1,", "clip: 0.1, final_learning_rate: 0, optimizer: "+optimizer+", learning_rate: "+rate+",")
 		}
 		slow, fast, mixed := at("0.01"), at("0.04"), at("0.01")
-		mixed.model.Group = Group{Offset: 100, Len: 50, RateScale: 4}
+		mixed.model.Group = Group{Offset: partLen - 20, Len: 50, RateScale: 4}
 		for step, sum := range learnerSums(t) {
 			for _, l := range []*Learner{slow, fast, mixed} {
 				must(t, l.Apply(uint64(step), sum))
@@ -157,7 +176,7 @@ func TestAGroupHasItsOwnRate(t *testing.T) {
 		tolerance := 1e-5 * float64(slices.Max(fast.Weights))
 		for i, got := range mixed.Weights {
 			want := slow.Weights[i]
-			if i >= 100 && i < 150 {
+			if i >= partLen-20 && i < partLen+30 {
 				want = fast.Weights[i]
 			}
 			if !(math.Abs(float64(got-want)) < tolerance) {

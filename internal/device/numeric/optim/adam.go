@@ -74,8 +74,16 @@ func (a *Adam) Step(params, grad []float32, lr float32) error {
 	if err := checkLengths(len(a.m), params, grad); err != nil {
 		return err
 	}
-	kernel.Adam(params, a.m, a.v, grad, a.Next(lr))
+	a.BeginStep(lr)(0, params, grad)
 	return nil
+}
+
+// BeginStep implements Partwise.
+func (a *Adam) BeginStep(lr float32) func(at int, params, grad []float32) {
+	step := a.Next(lr)
+	return func(at int, params, grad []float32) {
+		kernel.Adam(params, a.m[at:][:len(params)], a.v[at:][:len(params)], grad, step)
+	}
 }
 
 // Moments are the optimizer's own slices, for a device that takes the steps.

@@ -29,10 +29,18 @@ func (e *EMA) Update(params []float32) error {
 	if len(params) != len(e.average) {
 		return fmt.Errorf("the average is of %d parameters, but got %d", len(e.average), len(params))
 	}
+	e.BeginUpdate()(0, params)
+	return nil
+}
+
+// BeginUpdate counts an update, which is then made in parts, like a Partwise step.
+func (e *EMA) BeginUpdate() func(at int, params []float32) {
 	decay := min(e.decay, float32((1+e.updates)/(10+e.updates)))
 	e.updates++
-	kernel.Combine(e.average, decay, e.average, 1-decay, params)
-	return nil
+	return func(at int, params []float32) {
+		average := e.average[at:][:len(params)]
+		kernel.Combine(average, decay, average, 1-decay, params)
+	}
 }
 
 // Average returns the averaged parameters; the slice is the EMA's own.

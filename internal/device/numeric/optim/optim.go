@@ -27,6 +27,13 @@ type Optimizer interface {
 	UnmarshalState(state []byte) error
 }
 
+// A Partwise optimizer can take a step one part of the vector at a time, while the part is in the cache.
+type Partwise interface {
+	Optimizer
+	// BeginStep counts a step. The result must be called once for each part, with the index at which the part begins.
+	BeginStep(lr float32) func(at int, params, grad []float32)
+}
+
 func checkLengths(dim int, params, grad []float32) error {
 	if len(params) != dim || len(grad) != dim {
 		return fmt.Errorf("the optimizer was made for %d parameters, but got %d and a gradient of %d", dim, len(params), len(grad))

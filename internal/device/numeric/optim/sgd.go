@@ -27,9 +27,17 @@ func (s *SGD) Step(params, grad []float32, lr float32) error {
 	if err := checkLengths(len(s.u), params, grad); err != nil {
 		return err
 	}
-	kernel.Combine(s.u, s.momentum, s.u, 1, grad)
-	kernel.AddScaled(params, -lr, s.u)
+	s.BeginStep(lr)(0, params, grad)
 	return nil
+}
+
+// BeginStep implements Partwise.
+func (s *SGD) BeginStep(lr float32) func(at int, params, grad []float32) {
+	return func(at int, params, grad []float32) {
+		u := s.u[at:][:len(params)]
+		kernel.Combine(u, s.momentum, u, 1, grad)
+		kernel.AddScaled(params, -lr, u)
+	}
 }
 
 // MarshalState implements Optimizer.
