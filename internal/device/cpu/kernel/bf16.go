@@ -75,8 +75,14 @@ func roundBF16(x float32) uint32 {
 	case size < 1<<23:
 		return bits & signBit
 	}
-	return (bits + 0x7fff + bits>>16&1) & upperBits
+	return nearestBF16(bits)
 }
+
+// isNormal reports whether a float32 is neither zero, subnormal nor NaN.
+func isNormal(bits uint32) bool { return bits&^signBit-1<<23 <= 0xfe<<23 }
+
+// nearestBF16 rounds such a number, ties to even.
+func nearestBF16(bits uint32) uint32 { return (bits + 0x7fff + bits>>16&1) & upperBits }
 
 // pairOf puts the first number into the upper half, which VDPBF16PS adds first.
 func pairOf(first, second float32) float32 {

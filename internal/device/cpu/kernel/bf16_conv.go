@@ -1,6 +1,9 @@
 package kernel
 
-import "fmt"
+import (
+	"fmt"
+	"math"
+)
 
 // PairConv is a convolution in bfloat16. It is made once by [Multiplier.NewConv] and then
 // read-only.
@@ -123,13 +126,18 @@ func PackPairs(dst, w []float32, cout, cin int, taps []int32, kernel int, transp
 	if transposed {
 		out, in = kernel, cout*kernel
 	}
-	n := 0
+	terms := make([]int32, 0, cin/2*len(taps)) // the same for every output channel
+	eachPair(cin, taps, func(channel int, tap int32) { terms = append(terms, int32(channel*in)+tap) })
 	for o := range cout {
-		eachPair(cin, taps, func(channel int, tap int32) {
-			from := o*out + channel*in + int(tap)
-			dst[n] = pairOf(w[from], w[from+in])
-			n++
-		})
+		row, first, second := dst[o*len(terms):][:len(terms)], w[o*out:], w[o*out+in:]
+		for n, at := range terms {
+			a, b := math.Float32bits(first[at]), math.Float32bits(second[at])
+			if isNormal(a) && isNormal(b) { // what pairOf does with these, without its calls
+				row[n] = math.Float32frombits(nearestBF16(a) | nearestBF16(b)>>16)
+			} else {
+				row[n] = pairOf(first[at], second[at])
+			}
+		}
 	}
 }
 

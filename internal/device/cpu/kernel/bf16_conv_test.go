@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -84,5 +85,18 @@ func TestPackPairsTransposed(t *testing.T) {
 	PackPairs(got, transposed, cout, cin, taps, kernel, true)
 	if !slices.Equal(got, want) || got[0] != pairOf(2, 5) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestPackPairsRoundsEveryKindOfNumber(t *testing.T) {
+	kinds := []uint32{0, 1, 1<<23 - 1, 1 << 23, 0x3f808000, 0x3f818000, 0x7f7fffff, 0x7f800000, 0x7f800001, 0x7fffffff}
+	for _, first := range kinds {
+		for _, second := range kinds {
+			a, b, got := math.Float32frombits(first), math.Float32frombits(second|signBit), make([]float32, PackedPairsLen(4, 2, 1))
+			PackPairs(got, slices.Repeat([]float32{a, b}, 4), 4, 2, []int32{0}, 1, false)
+			if got, want := math.Float32bits(got[0]), math.Float32bits(pairOf(a, b)); got != want {
+				t.Errorf("%#x and %#x give %#x, not %#x", first, second|signBit, got, want)
+			}
+		}
 	}
 }
