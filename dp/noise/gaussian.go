@@ -40,7 +40,7 @@ const (
 type cellTable struct {
 	slot   [1 << slotBits]uint8 // the cell of a slot; bodyCells means the tail
 	weight [bodyCells]uint64    // w_i
-	sure   [bodyCells]uint64    // below the acceptance probability anywhere in the cell
+	sure   [256]uint64          // below the acceptance probability anywhere in the cell; 0 for the tail, and any byte is an index
 	peak   [bodyCells]uint64    // the acceptance probability at the cell's start, rounded down
 	// tail is the acceptance probability at the start of each step, divided by 2^j in block j. It is
 	// too low by less than two units.
@@ -216,41 +216,32 @@ func (g gaussian) draw(s *stream) int64 {
 // drawAll fills dst with the samples that draw would return one by one, modulo 2³².
 func (g gaussian) drawAll(dst []int32, s *stream) {
 	for len(dst) > 0 {
-		read, drawn := g.drawFast(dst, s.buf[s.at:])
-		s.at += read
+		drawn := g.drawSure(dst, s.buf[s.at:])
+		s.at += attemptBytes * drawn
 		if dst = dst[drawn:]; len(dst) > 0 {
 			dst[0], dst = int32(g.draw(s)), dst[1:]
 		}
 	}
 }
 
-// drawFast takes attempts straight from a stream's buffer, up to the first that the fast path of
-// the cells cannot decide. It returns how many bytes it has read, and how many samples drawn.
-func (g gaussian) drawFast(dst []int32, words []byte) (read, drawn int) {
-	t := g.cells
-	for ; read+16 <= len(words) && drawn < len(dst); read += 16 {
-		attempt := (*[16]byte)(words[read:])
-		a, x := binary.LittleEndian.Uint64(attempt[:]), binary.LittleEndian.Uint64(attempt[8:])
-		i := uint64(t.slot[a>>(64-slotBits)])
-		if i >= tailCell {
+const attemptBytes = 16
+
+// drawSure takes attempts straight from a stream's buffer, as long as they are sure to be accepted, as 95 of 100
+// are. It returns their number. It calls nothing, so that its loop stays in registers.
+func (g gaussian) drawSure(dst []int32, words []byte) (drawn int) {
+	t, sigma := g.cells, g.sigma
+	for ; drawn < len(dst) && len(words) > attemptBytes; drawn, words = drawn+1, words[attemptBytes:] {
+		a, x := binary.LittleEndian.Uint64(words), binary.LittleEndian.Uint64(words[8:])
+		i := t.slot[a>>(64-slotBits)]
+		hi, lo := bits.Mul64(sigma, x)
+		// Below this limit, the further bits of x carry nothing into hi: see round.
+		if uint64(uint32(a>>19)) >= t.sure[i] || lo >= 1<<64-1<<31 {
 			break
 		}
-		if u32 := uint64(uint32(a >> 19)); u32 >= t.sure[i] {
-			if v := t.judge(int(i), u32, x); v == reject {
-				continue
-			} else if v == unsure {
-				break
-			}
-		}
-		v, ok := g.round(i, x)
-		if !ok {
-			break
-		}
-		sign := -int64(a >> 51 & 1) // all ones for a negative sample
-		dst[drawn] = int32((v ^ sign) - sign)
-		drawn++
+		sign := -int32(a >> 51 & 1) // all ones for a negative sample
+		dst[drawn] = (int32((hi+uint64(i)*sigma+8)>>bodyShift) ^ sign) - sign
 	}
-	return read, drawn
+	return drawn
 }
 
 // round returns the integer nearest to σ·y for every y = (i + x)/16 whose x

@@ -112,10 +112,9 @@ func add(sum ExactSum, r ledger.ChargeReceipt, src *Source) (NoisedSum, error) {
 		clear(noise)
 		return NoisedSum{}, err
 	}
-	for i := range values {
-		values[i] += noise[i] // wraps
+	for i, n := range noise[:len(values)] {
+		values[i], noise[i] = values[i]+n, 0 // the sum wraps, and the noise is wiped in the same pass
 	}
-	clear(noise)
 	return NoisedSum{values: values}, nil
 }
 
