@@ -98,7 +98,7 @@ func (s *Store) Put(label string, sections []Section) (Ref, error) {
 	return ref, nil
 }
 
-// PutEncoded is Put of what Encode returned, for a caller who has checked that b has the hash in ref.
+// PutEncoded is Put of what Encode returned, for a caller who knows that b has the hash in ref.
 func (s *Store) PutEncoded(ref Ref, b []byte) error {
 	if err := validLabel(ref.Label); err != nil {
 		return err

@@ -67,6 +67,7 @@ func (s stepSum) sections(name string) []checkpoint.Section {
 	}
 }
 
+// readStepSum is the reverse of sections, and may share their memory too.
 func readStepSum(sections []checkpoint.Section, name string) (s stepSum, err error) {
 	from, err1 := checkpoint.Find(sections, fromSection)
 	b, err2 := checkpoint.Find(sections, name)
@@ -76,8 +77,7 @@ func readStepSum(sections []checkpoint.Section, name string) (s stepSum, err err
 	if len(from) != 8+len(s.from.state) || len(b)%4 != 0 {
 		return s, errNotASum
 	}
-	s = stepSum{origin{binary.BigEndian.Uint64(from), ledger.Hash(from[8:])}, make([]int32, len(b)/4)}
-	return s, floatbits.Read(s.values, b)
+	return stepSum{origin{binary.BigEndian.Uint64(from), ledger.Hash(from[8:])}, floatbits.Values[int32](b)}, nil
 }
 
 // reserveSum preallocates the file of a noised sum with dim coordinates.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"sync"
+	"time"
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator/internal/core"
@@ -31,6 +31,9 @@ type privatePhase struct {
 	ahead   ledger.ChargeID // the charge of the last sum applied, until its Commit shows in the ledger
 	mark    core.Mark       // of the checkpoint that the learner was rebuilt from
 
+	inStep      bool      // a follower could apply the last sum that was pushed to it
+	behindSince time.Time // when it first saw a Commit beyond that sum
+
 	// The remaining fields belong to a term in which this replica leads.
 	arithmetic string             // of the fleet
 	kinds      map[string]float64 // the fleet's device types and their declared speeds; nil if there is one type
@@ -39,7 +42,7 @@ type privatePhase struct {
 	sum        *noise.ExactSum    // of the newest generation
 	receipt    ledger.ChargeReceipt
 	source     *noise.Source // of the open Plan
-	drawing    sync.WaitGroup
+	noise      noiseAhead
 	masked     ledger.ChargeID // of the last share that was made in this term
 	stop       context.Context // ends a wait for other sites
 }
@@ -66,12 +69,29 @@ func newPrivatePhase(c *Coordinator, p Phase, index int, observe func(Progress))
 	return s, err
 }
 
-func (s *privatePhase) keepUp(ctx context.Context, _ bool) (done bool, err error) {
+func (s *privatePhase) keepUp(ctx context.Context, leading bool) (done bool, err error) {
+	if !leading && s.awaitsPush() {
+		return false, nil
+	}
 	if err := s.catchUp(ctx, s.c.ledger.single); err != nil {
 		return false, err
 	}
 	view := s.phaseView()
 	return (view.Complete || view.Closed) && s.Applied == view.Commits, nil
+}
+
+// awaitsPush reports whether a follower that lacks committed sums should leave them to the leader's pushes. A Commit needs
+// only a majority, so it often overtakes its sum on the way to the slowest replica. Fetching that sum too would double
+// this replica's work, and keep it the slowest.
+func (s *privatePhase) awaitsPush() bool {
+	if !s.inStep || s.Applied >= s.phaseView().Commits {
+		return false
+	}
+	if s.behindSince.IsZero() {
+		s.behindSince = time.Now()
+	}
+	s.inStep = time.Since(s.behindSince) < followAgain
+	return s.inStep
 }
 
 func (s *privatePhase) readPushed(sections []checkpoint.Section) (func() ([]byte, error), error) {
@@ -89,8 +109,9 @@ func (s *privatePhase) take(n noisedSum) ([]byte, error) {
 		if err := s.learn(n.from.step, n.values); err != nil {
 			return nil, err
 		}
-		s.ahead = n.charge
+		s.ahead, s.inStep, s.behindSince = n.charge, true, time.Time{}
 	default:
+		s.inStep = false
 		return nil, nil // the sum stays on disk for catchUp
 	}
 	state := s.State
@@ -146,7 +167,7 @@ func (s *privatePhase) stepDown() {
 	if s.source != nil {
 		s.source.Wipe()
 	}
-	s.drawing.Wait()
+	s.noise.stop()
 	s.source, s.receipt, s.masked = nil, ledger.ChargeReceipt{}, ledger.ChargeID{}
 }
 

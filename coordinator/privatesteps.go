@@ -137,9 +137,7 @@ func (s *privatePhase) drawSample(e core.DrawSample) ([]core.Event, error) {
 	if s.source != nil {
 		s.source.Wipe()
 	}
-	source := s.c.secrets.source(s.drawn, e.Plan.Plan.Step)
-	s.source = source
-	s.drawing.Go(func() { source.Prepare(runtime.GOMAXPROCS(0)) }) // while the workers load the parameters and compute
+	s.source = s.noise.take(s.c.secrets, s.drawn, e.Plan.Plan.Step) // it is drawn while the workers load the parameters and compute
 	named := s.c.secrets.plan(s.mechanism, e.Plan.Plan)
 	sampled := core.Sampled{Plan: e.Plan.ID, IDs: sampler.Coins(s.c.secrets.key, named).Sample(s.examples)}
 	if s.kinds != nil || s.mixes {
@@ -184,6 +182,9 @@ func (s *privatePhase) addNoise(e core.AddNoise) ([]core.Event, error) {
 	noised, err := noise.AddNoise(*s.sum, s.receipt, s.source)
 	if err := s.noiseUsed(err); err != nil {
 		return nil, err
+	}
+	if next := e.Plan.Plan.Step + 1; next < uint64(s.mechanism.Steps) {
+		s.noise.begin(s.c.secrets, s.drawn, next, runtime.GOMAXPROCS(0)-1) // one core takes this step in
 	}
 	s.mechanism.Rescale(noised.Values(), e.Plan.Without.Len())
 	return s.publish(e.Plan, noised.Values())

@@ -4,7 +4,7 @@ import (
 	"crypto/sha256"
 	"hash"
 
-	"github.com/minio/highwayhash"
+	"github.com/zeebo/xxh3"
 
 	"github.com/dploda/dploda/dp/ledger"
 )
@@ -12,13 +12,10 @@ import (
 // A hasher gives a learner's state the hash that the ledger records. A phase keeps the hasher that it began with.
 type hasher func() hash.Hash
 
-// checksum is HighwayHash under a public key, which is several times as fast as SHA-256. Every replica hashes the whole
-// state in every step, to find a replica or a checkpoint that went astray. Replicas trust each other, and files have
-// their SHA-256 in their names, so nothing here has to resist a forger.
-func checksum() hash.Hash {
-	h, _ := highwayhash.New(make([]byte, highwayhash.Size)) // only a key of another size fails
-	return h
-}
+// checksum is XXH3's 128 bits, which are as fast as memory is read. Every replica hashes the whole state in every step, to
+// find a replica or a checkpoint that went astray. Replicas trust each other, and files have their SHA-256 in their
+// names, so nothing here has to resist a forger.
+func checksum() hash.Hash { return xxh3.New128() }
 
 // newHasher chooses the hasher of a phase that has not begun. The sites of a joint run do not trust each other, and
 // derive their masks from the hashes, so they need SHA-256. So does a cluster in which a replica may know no other
@@ -49,10 +46,12 @@ func (h hasher) state(l Learner) (ledger.Hash, error) {
 	return h.sum(b), err
 }
 
-func (h hasher) sum(pieces ...[]byte) ledger.Hash {
+// sum fills a shorter hash up with zeros.
+func (h hasher) sum(pieces ...[]byte) (sum ledger.Hash) {
 	digest := h()
 	for _, piece := range pieces {
 		digest.Write(piece)
 	}
-	return ledger.Hash(digest.Sum(nil))
+	copy(sum[:], digest.Sum(nil))
+	return sum
 }

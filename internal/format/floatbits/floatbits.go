@@ -24,6 +24,16 @@ func View[T Word](values []T) []byte {
 	return b
 }
 
+// Values is the reverse of View, for data whose length is a multiple of four. It shares their memory if that is aligned.
+func Values[T Word](data []byte) []T {
+	if start := unsafe.Pointer(unsafe.SliceData(data)); native && uintptr(start)%4 == 0 {
+		return unsafe.Slice((*T)(start), len(data)/4)
+	}
+	values := make([]T, len(data)/4)
+	_ = Read(values, data[:4*len(values)]) // the lengths agree
+	return values
+}
+
 // Append appends the bits of values to out.
 func Append(out []byte, values []float32) []byte { return append(out, View(values)...) }
 

@@ -3,6 +3,7 @@ package floatbits
 import (
 	"cmp"
 	"math"
+	"slices"
 	"testing"
 )
 
@@ -39,5 +40,15 @@ func TestBFloat16RoundsToTheNearestAndKeepsNaN(t *testing.T) {
 	}
 	if AddBFloat16(make([]float32, 2), 1, make([]byte, 3)) == nil {
 		t.Error("three bytes were taken for two values")
+	}
+}
+
+func TestValuesAreReadAtAnyAddress(t *testing.T) {
+	want := []int32{1, -2, math.MaxInt32}
+	for offset := range 8 {
+		data := append(make([]byte, offset, 32), View(want)...)[offset:]
+		if got := Values[int32](data); !slices.Equal(got, want) {
+			t.Errorf("at offset %d: %v", offset, got)
+		}
 	}
 }

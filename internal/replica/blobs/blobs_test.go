@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -528,4 +529,30 @@ func FuzzPath(f *testing.F) {
 			t.Errorf("%q is allowed", s)
 		}
 	})
+}
+
+// A push is checked by its checksum or, if the leader sent none, by the hash in its name.
+func TestADamagedPushIsRefused(t *testing.T) {
+	for _, withChecksum := range []bool{true, false} {
+		for _, damaged := range []bool{true, false} {
+			g := newGroup(t, 2)
+			g.members[1].around(func(next http.Handler) http.Handler {
+				return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					body, _ := io.ReadAll(r.Body)
+					if damaged {
+						body[len(body)-1]++
+					}
+					if !withChecksum {
+						r.Header.Del(checksumHeader)
+					}
+					r.Body = io.NopCloser(bytes.NewReader(body))
+					next.ServeHTTP(w, r)
+				})
+			})
+			ref, err := g.members[0].Put(t.Context(), 1, "runs/r1/sums", "charge-1", text(strings.Repeat("large", 200_000)), nil)
+			if errors.Is(err, ErrNoQuorum) != damaged || g.members[1].holds(t, "runs/r1/sums", ref) == damaged {
+				t.Errorf("with a checksum %v, damaged %v: %v", withChecksum, damaged, err)
+			}
+		}
+	}
 }

@@ -34,7 +34,7 @@ func (n *Node) Put(ctx context.Context, term uint64, path, label string, section
 	ref := checkpoint.Ref{Label: label, Hash: sha256.Sum256(b)}
 	var quorum func(context.Context) error
 	err = n.fence.do(term, n.name(), func() error { // the file travels while this disk writes it
-		quorum = n.spread(request{method: http.MethodPost, url: blobURL, path: path, ref: ref, term: term, want: want, body: b})
+		quorum = n.spread(request{method: http.MethodPost, url: blobURL, path: path, ref: ref, term: term, want: want, body: b, checksum: checksum(b)})
 		return store.PutEncoded(ref, b)
 	})
 	if err != nil {

@@ -93,7 +93,9 @@ func readCall(w http.ResponseWriter, r *http.Request, limit int64) (*call, error
 		return nil, err
 	}
 	// Beyond a step's usual size, memory grows with what arrives and not with what is announced.
-	body := bytes.NewBuffer(make([]byte, 0, min(r.ContentLength, maxQueuedBytes)+bytes.MinRead))
+	// The body's end is aligned, since a sum's file ends with numbers that are then read in place.
+	pad := -r.ContentLength & 3
+	body := bytes.NewBuffer(make([]byte, pad, pad+min(r.ContentLength, maxQueuedBytes)+bytes.MinRead)[pad:])
 	if _, err := io.CopyN(body, r.Body, r.ContentLength); err != nil {
 		return nil, errors.New("the request was cut off")
 	}
@@ -122,7 +124,10 @@ func (n *Node) takeBlob(w http.ResponseWriter, c *call) error {
 	if err != nil {
 		return err
 	}
-	sections, err := decode(c.body, ref)
+	if c.Header.Get(checksumHeader) != checksum(c.body) && sha256.Sum256(c.body) != ref.Hash {
+		return checkpoint.ErrDamaged
+	}
+	sections, err := checkpoint.Decode(c.body)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/internal/replica"
 )
@@ -26,6 +28,7 @@ const (
 
 	termHeader     = "Dploda-Term"
 	sequenceHeader = "Dploda-Sequence"
+	checksumHeader = "Dploda-Checksum"
 )
 
 // request is one to another replica.
@@ -37,7 +40,8 @@ type request struct {
 	sequence    uint64
 	want        func() []byte // what it must answer; nil: anything
 	body        []byte
-	limit       int64 // of the answer's bytes
+	checksum    string // of a blob's body
+	limit       int64  // of the answer's bytes
 }
 
 // errRefused is the sentence of the other side.
@@ -64,6 +68,7 @@ func (n *Node) send(ctx context.Context, to replica.Server, q request) ([]byte, 
 	}
 	r.Header.Set(termHeader, strconv.FormatUint(q.term, 10))
 	r.Header.Set(sequenceHeader, strconv.FormatUint(q.sequence, 10))
+	r.Header.Set(checksumHeader, q.checksum)
 	resp, err := n.o.Client(replica.Name(to.ID)).Do(r)
 	if err != nil {
 		if where, ok := errors.AsType[*url.Error](err); ok { // it repeats the whole address
@@ -88,6 +93,13 @@ func (n *Node) send(ctx context.Context, to replica.Server, q request) ([]byte, 
 		err = errors.New("the answer is too long")
 	}
 	return b, err
+}
+
+// checksum finds damage several times as fast as SHA-256, though not a forgery. That is enough for what a leader pushes,
+// since coordinators trust each other. A file is compared with its SHA-256 whenever it is read.
+func checksum(b []byte) string {
+	sum := xxh3.Hash128(b).Bytes()
+	return hex.EncodeToString(sum[:])
 }
 
 // parseRef reads label and hash of a request.

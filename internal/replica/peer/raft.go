@@ -61,6 +61,18 @@ func (l *RaftLayer) Meet(address string) (refused bool, err error) {
 }
 
 func dialTLS(ctx context.Context, address string, config *tls.Config) (net.Conn, error) {
-	d := tls.Dialer{NetDialer: &net.Dialer{KeepAliveConfig: keepAlive}, Config: config}
-	return d.DialContext(ctx, "tcp", address)
+	raw, err := (&net.Dialer{KeepAliveConfig: keepAlive}).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	if config.ServerName == "" { // as tls.Dial does, for proxies that route by the name
+		config = config.Clone()
+		config.ServerName, _, _ = net.SplitHostPort(address)
+	}
+	conn := tls.Client(&gatherer{Conn: raw}, config)
+	if err := conn.HandshakeContext(ctx); err != nil {
+		raw.Close()
+		return nil, err
+	}
+	return conn, nil
 }

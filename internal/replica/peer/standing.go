@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"io"
 	"log/slog"
 	"net"
 	"sync"
@@ -83,6 +84,11 @@ func (s *standing) dial(ctx context.Context, address string, config *tls.Config)
 type watched struct {
 	*tls.Conn
 	of *standing
+}
+
+// ReadFrom is how net/http sends a request's body.
+func (w *watched) ReadFrom(r io.Reader) (int64, error) {
+	return w.NetConn().(*gatherer).copy(w.Conn, r)
 }
 
 func (w *watched) Close() error {
