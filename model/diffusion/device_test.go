@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
@@ -115,6 +116,52 @@ func TestImagesThatStayOnADeviceAreTheHosts(t *testing.T) {
 		for index, want := range images[0] {
 			if got := images[1][index]; !slices.EqualFunc(got, want, func(a, b uint8) bool { return max(a, b)-min(a, b) <= 1 }) {
 				t.Errorf("%s: image %d is %v, and on the host %v", name, index, got, want)
+			}
+		}
+	}
+}
+
+// denoisings counts the steps that a device's streams take by themselves.
+type denoisings struct {
+	device.Executable
+	n *atomic.Int64
+}
+
+func (e denoisings) NewStream() (device.Stream, error) {
+	s, err := e.Executable.NewStream()
+	if r, ok := s.(device.Resident); ok {
+		s = &countedStream{r, e.n}
+	}
+	return s, err
+}
+
+type countedStream struct {
+	device.Resident
+	n *atomic.Int64
+}
+
+func (s *countedStream) Denoise(input, output string, steps []device.DenoisingStep) error {
+	s.n.Add(1)
+	return s.Resident.Denoise(input, output, steps)
+}
+
+// Outside the adapters' timesteps the base takes the steps. A solver that uses the step before must then stay on the host.
+func TestImagesChangeNetworksOnADevice(t *testing.T) {
+	for solver, stays := range map[Solver]bool{DDIM: true, DPM: false} {
+		var images [2]map[uint64][]uint8
+		var byBase, byAdapted atomic.Int64
+		for i, dev := range []device.Device{cpu.New(), conformance.AsResident(cpu.New())} {
+			s, d, requests := smallSampling(t, dev, solver, 0.2, 5)
+			d.Base, d.Adapted = denoisings{smallNetwork(t, dev, 4, 0.1), &byBase}, denoisings{d.Adapted, &byAdapted}
+			d.Times, s.Steps, s.Eta, s.Guidance = Fractions(0.35, 0.8, 1000), 10, 0, 0.5
+			images[i] = sampled(t, s, d, requests)
+		}
+		if (byBase.Load() > 0) != stays || (byAdapted.Load() > 0) != stays {
+			t.Errorf("%s: the device has denoised %d times with the base, and %d with adapters", solver, byBase.Load(), byAdapted.Load())
+		}
+		for index, want := range images[0] {
+			if got := images[1][index]; !slices.EqualFunc(got, want, func(a, b uint8) bool { return max(a, b)-min(a, b) <= 1 }) {
+				t.Errorf("%s: image %d is %v, and on the host %v", solver, index, got, want)
 			}
 		}
 	}

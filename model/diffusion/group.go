@@ -147,12 +147,17 @@ func (g *group) finish(ctx context.Context, lanes int, out func(lane int, image 
 	return nil
 }
 
+// network returns the stream that evaluates a step of images like r's: the base's outside the adapters' timesteps.
+func (g *group) network(step int, r Request) device.Stream {
+	if g.base != nil && r.Start == nil && !g.d.Times.Contains(g.steps[step].Timestep) {
+		return g.base
+	}
+	return g.adapted
+}
+
 // predict leaves each lane's guided prediction for a step.
 func (g *group) predict(step int, requests []Request) error {
-	stream := g.adapted
-	if g.base != nil && requests[0].Start == nil && !g.d.Times.Contains(g.steps[step].Timestep) {
-		stream = g.base
-	}
+	stream := g.network(step, requests[0])
 	if err := g.evaluate(stream, step, requests, true); err != nil || g.s.Guidance == 0 {
 		return err
 	}

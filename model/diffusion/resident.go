@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
@@ -18,27 +17,50 @@ func noiseSeed(s *draws.Stream) [4]uint32 {
 	return [4]uint32{uint32(first), uint32(first >> 32), uint32(second), uint32(second >> 32)}
 }
 
-// staysOnDevice reports whether images like r's can stay on a GPU through all steps. They cannot if a Guide
-// changes them on the host, if they alternate between two networks, or if guidance must blank their further channels.
+// staysOnDevice reports whether images like r's can stay on a GPU from step to step. They cannot if a Guide changes them
+// on the host, if each step needs two networks, or if guidance must blank their further channels. Nor can a step use the
+// estimate of the step before, if the other network has made that.
 func (g *group) staysOnDevice(r Request) bool {
-	_, resident := g.adapted.(device.Resident)
-	guided := g.s.Guidance != 0
-	usesBase := g.base != nil && (guided && g.s.Autoguidance ||
-		r.Start == nil && slices.ContainsFunc(g.steps, func(s Step) bool { return !g.d.Times.Contains(s.Timestep) }))
-	return resident && len(g.lanes[0].steps) > 0 && r.Guide == nil && !usesBase && (!guided || g.d.PrototypeChannels == 0)
+	if _, resident := g.adapted.(device.Resident); !resident || r.Guide != nil {
+		return false
+	}
+	if g.s.Guidance != 0 && (g.s.Autoguidance && g.base != nil || g.d.PrototypeChannels > 0) {
+		return false
+	}
+	for i, s := range g.lanes[0].steps {
+		if i > 0 && s.FromLast != 0 && g.network(i, r) != g.network(i-1, r) {
+			return false
+		}
+	}
+	return true
 }
 
-// denoiseOnDevice uploads the lanes' images once, and downloads them after the last step. The noise of
+// denoiseOnDevice takes all steps of the lanes. The images visit the host only where the network changes. The noise of
 // the steps is the device's, so a sampler that adds noise draws other images than denoiseOnHost, of the same distribution.
 func (g *group) denoiseOnDevice(ctx context.Context, requests []Request) error {
-	stream, n := g.adapted.(device.Resident), g.s.Codec.Grid().Len()
+	steps := len(g.lanes[0].steps)
+	for from, to := 0, 0; from < steps; from = to {
+		stream := g.network(from, requests[0])
+		for to < steps && g.network(to, requests[0]) == stream {
+			to++
+		}
+		if err := g.stepsOnDevice(ctx, stream.(device.Resident), from, to, requests); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stepsOnDevice uploads the lanes' images, takes some steps with one network, and downloads the images.
+func (g *group) stepsOnDevice(ctx context.Context, stream device.Resident, from, to int, requests []Request) error {
+	n := g.s.Codec.Grid().Len()
 	err := g.eachLane(len(requests), func(_ *loader, i int) error {
 		x := g.lanes[i].x
 		clear(x[n:])
 		copy(x[n:], requests[i].Prototype)
 		return stream.SetInput(SampleInput, i, x)
 	})
-	for step := 0; err == nil && step < len(g.lanes[0].steps); step++ {
+	for step := from; err == nil && step < to; step++ {
 		if err = watch.Pulse(ctx); err == nil {
 			err = g.evaluateOnDevice(stream, step, requests, true)
 		}
