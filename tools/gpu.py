@@ -2,7 +2,7 @@
 
     python tools/gpu.py --out RECORDS [--xrays DIR] [--mnist DIR] [--encoder DIR] [STEP...]
 
-The GPU builds of dploda and gpucheck must be in the PATH. The steps, each of which takes less than ten minutes on an H200:
+The GPU builds of dploda and gpucheck must be in the PATH. The steps, each sized for ten minutes on an H200:
 
   check      every op, a private step and the encoder against their references
   sanitizer  a small private step under compute-sanitizer's memcheck and racecheck
