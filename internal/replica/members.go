@@ -225,12 +225,23 @@ func (n *Node) TransferLeadership(to raft.ServerID, timeout time.Duration) error
 	})
 	err := errors.New("no other replica that could lead is reachable")
 	for _, s := range candidates {
-		err = within(deadline, func(time.Duration) raft.Future { return n.raft.LeadershipTransferToServer(s.ID, s.Address) })
-		if err == nil || !n.Leads().Leading {
+		if err = n.transferTo(s, deadline); err == nil || !n.Leads().Leading {
 			return nil
 		}
 	}
 	return fmt.Errorf("the leadership cannot be handed over: %w", err)
+}
+
+// transferTo waits until an earlier transfer is over, and then starts one to s. Raft reports a transfer's timeout
+// before it accepts the next transfer.
+func (n *Node) transferTo(s Server, deadline time.Time) error {
+	const pause = 10 * time.Millisecond
+	for ; ; time.Sleep(pause) {
+		err := within(deadline, func(time.Duration) raft.Future { return n.raft.LeadershipTransferToServer(s.ID, s.Address) })
+		if !errors.Is(err, raft.ErrLeadershipTransferInProgress) || time.Until(deadline) < pause {
+			return err
+		}
+	}
 }
 
 // Stats are for metrics.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -174,6 +175,29 @@ func TestTheLeadGoesWhereItIsSent(t *testing.T) {
 		now := leader(t, m...)
 		if err := now.TransferLeadership("c9-00000000", patience); err == nil || !strings.Contains(err.Error(), "there is no replica c9") {
 			t.Error(err)
+		}
+	})
+}
+
+// A transfer that has timed out at one replica still counts as under way when the next replica is tried.
+func TestATransferWaitsForOneThatIsUnderWay(t *testing.T) {
+	simulate(t, func(t *testing.T, c *testCluster) {
+		m := threeThatAgree(t, c)
+		for range 5 {
+			now := leader(t, m...)
+			var other Server
+			eventually(t, "the leader hears the others", func() bool {
+				servers := slices.DeleteFunc(now.Servers(), func(s Server) bool { return s.ID == now.ID() || !s.Reachable })
+				if len(servers) < 2 {
+					return false
+				}
+				other = servers[0]
+				return true
+			})
+			now.raft.LeadershipTransferToServer(other.ID, other.Address)
+			if err := now.TransferLeadership("", patience); err != nil {
+				t.Fatal(err)
+			}
 		}
 	})
 }
