@@ -238,7 +238,8 @@ func (n *Node) transferTo(s Server, deadline time.Time) error {
 	const pause = 10 * time.Millisecond
 	for ; ; time.Sleep(pause) {
 		err := within(deadline, func(time.Duration) raft.Future { return n.raft.LeadershipTransferToServer(s.ID, s.Address) })
-		if !errors.Is(err, raft.ErrLeadershipTransferInProgress) || time.Until(deadline) < pause {
+		busy := errors.Is(err, raft.ErrLeadershipTransferInProgress) || errors.Is(err, raft.ErrEnqueueTimeout) // or one is queued
+		if !busy || time.Until(deadline) < pause {
 			return err
 		}
 	}
