@@ -211,7 +211,7 @@ func TestSitesHaveOneScore(t *testing.T) {
 	}
 	var scores []*section.Score
 	for i, h := range all {
-		running[i].endsWith(0, "by a noisy count at 3 sites")
+		running[i].endsWith(0, "from noisy counts at 3 sites")
 		start(t, "ledger", "verify", h.path("run", "share", "privacy.json")).endsWith(0, "in parallel with the others; each site draws")
 		var report results.Report
 		if err := json.Unmarshal(read(t, h.path("run", "share", "report.json")), &report); err != nil {

@@ -18,12 +18,12 @@ var proved = map[string]string{
 	"empty_class":  "every class has at least one image. If there are segmentation masks or boxes, every category of them occurs at least once",
 	"unit_names":   "the labels do not look like people's names or ids: most label values are shared by several units",
 	"grouping":     "if the owner grouped the images by person, the grouping looks right: some groups have several images, and none seems to mix different people",
-	"people":       "the file names and metadata give no sign that one person appears in several units. This does not prove that nobody does",
+	"people":       "the file names and metadata give no sign that one person appears in several units. The check can miss such a person",
 	"copies":       "the images that the run used include at most a few duplicates",
 	"masks":        "no segmentation masks seem to have been mistaken for images. If the images come with masks or boxes, those look plausible",
-	"scouts":       "if there are DICOM files, at most a few of them are scout views or dose reports",
+	"scouts":       "if there are DICOM files, at most a few of them are by-products of a scan, such as positioning images (scout views) or dose reports",
 	"delta":        "the true number of units is less than 1/δ",
-	"noise":        "at least half of the classes are above the minimum size that dploda requires for this ε",
+	"noise":        "at least half of the classes have enough units that training at this ε can learn something from them, by dploda's rule of thumb",
 }
 
 // alwaysProved is the same for the checks that every run passes.

@@ -166,7 +166,7 @@ func (f *Domain) Rows(t *terminal.Table) {
 		t.Row("domain", "%s, of one run in test mode", f.Domain)
 		return
 	}
-	t.Row("domain", "%s: ε %g at δ %g for one %s, %s adjacency", f.Domain, *f.Epsilon, f.Delta, f.Unit, f.Adjacency)
+	t.Row("domain", "%s: ε %g at δ %g, protecting each %s, with %s adjacency", f.Domain, *f.Epsilon, f.Delta, f.Unit, f.Adjacency)
 	for _, r := range f.Revisions {
 		t.Row("  revised", "to ε %g: %s", r.Epsilon, r.Reason)
 	}

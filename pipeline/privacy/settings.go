@@ -39,8 +39,7 @@ const settingsText = `{{define "names"}}{{range $i, $name := .}}{{if $i}}, {{end
 {{with .Settings}}## Not covered: the public settings
 
 The owner of the images declared the settings below to be public. The owner may have chosen them by looking at the images
-and their labels. No noise was added to them, so **the guarantee does not cover what they reveal**.
-The owner also published a rough estimate of the number of units, which this statement calls the *nominal number*.
+and their labels. No noise was added to these settings, so **the guarantee does not cover what they reveal**.
 
     classes:    {{template "names" .ClassNames}}{{with .ClassLabel}} (the label {{printf "%q" .}}){{end}}
 {{range .Labels}}    label:      {{printf "%q" .Name}} ({{.Kind}}): {{template "names" .Values}}
@@ -55,7 +54,9 @@ The owner also published a rough estimate of the number of units, which this sta
 {{end}}{{with .Crop}}    cropped to: {{index . 0}}x{{index . 1}}
 {{end}}{{with .Cohort}}    cohort:     {{.}}
 {{end}}
-{{with .Cohort}}The owner can divide a growing data set into *cohorts* that have no unit in common, such as one for each year's new patients. This run read only cohort {{.}}, and every budget in this statement is that cohort's.
+The owner also published a rough estimate of the number of units. This statement calls it the *nominal number*, and gives it under "Details". The guarantee does not cover that number either.
+
+{{with .Cohort}}The owner can divide a growing data set into *cohorts* that have no unit in common, such as one for each year's new patients. This run read only cohort {{.}}, and everything in this statement refers to that cohort.
 
 {{end}}{{if .RegionKinds}}For masks and boxes, only the names of the categories are public. The masks and boxes themselves are protected like the pixels.
 

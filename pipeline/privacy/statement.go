@@ -157,7 +157,7 @@ func (p StatementPhase) SideCoordinates() string {
 		return ""
 	}
 	cost := float64(p.DeltaGrid)/float64(p.GradientDeltaGrid) - 1
-	return fmt.Sprintf("each unit contributes more than its gradient: it also reports %s. These extra values are scaled to take up a small part of Δ, so ε covers them. In return, the gradient is %.2g %% noisier",
+	return fmt.Sprintf("each unit contributes more than its gradient: it also reports %s. These extra values are part of the same vector, whose norm is still at most Δ, so ε covers them. That leaves slightly less of Δ for the gradient, which is therefore %.2g %% noisier",
 		strings.Join(what, " and "), 100*cost)
 }
 
@@ -182,12 +182,12 @@ var (
 		"holds against anyone who reads this folder, even if they know all the other images in the data set",
 		"assumes that the machines that made this folder, and their disks, can be trusted",
 		secretDestroyed,
-		"does not cover other uses of the same images. If dploda has trained on them with another ledger (its record of spending), for example, that ε adds to this one",
-		"does not cover runs on edited copies of these images. dploda recognises an image only by its exact pixels, so a scaled, cropped or re-encoded copy could be given a second budget. Another image of the same person could also get a second budget",
+		"does not cover other uses of the same images. For example, dploda may also have trained on them on another machine, which keeps its own record of runs. The ε of those runs would add to this run's ε",
+		"does not cover runs on edited copies of these images. dploda limits the total ε of all runs on an image, but recognises the image only by its exact pixels. A scaled, cropped or re-encoded copy could escape that limit, and so could another image of the same person",
 		"does not cover the settings that the owner declared public, such as the names of the classes and the size of the images",
-		"protects everything that belongs to an image: its path, pixels, labels and annotations, any patient id, and whether it is a training or a test image. " +
+		"covers more than the pixels of each image. The path, the labels and annotations, the patient id that an image is filed under, and its use for training or testing are covered too. " +
 			"dploda lists these facts in a private table, the manifest, with one row for each image. " +
-			"The guarantee compares two manifests that are equal except for one unit's rows. " +
+			"The guarantee compares two such tables that differ in one unit only. " +
 			"The owner can print the manifest with 'dploda inspect data --list'",
 		"does not cover how the manifest was prepared before the run, for example how labels were matched to image files",
 		"does not hide that the images passed the input checks, because a run starts only if they do",

@@ -64,8 +64,8 @@ func TestStatement(t *testing.T) {
 	}
 	for _, want := range []string{
 		"unit of protection is one image", "ε = 8.2000", "δ = 2.5e-06", "ε = 7.5000", "add-remove", "sha256 cafe, trained on drawings", "12 entries; the last one has the hash feed", "in the base model | none |",
-		"| prototypes | Gaussian, exact on an integer grid | 1 | 20 |", "| 2 | 2 | 1 |", "| finetune |", "| 5 | 4 | 3 |", "| data domain | people: a total budget of ε = 8.2 at δ = 2.5e-06 |", "including this one | 1 |", "| revised | to ε 8.2: a second hospital |",
-		"All these runs together stay within its ε = 8.2",
+		"| prototypes | Gaussian, exact on an integer grid | 1 | 20 |", "| 2 | 2 | 1 |", "| finetune |", "| 5 | 4 | 3 |", "| data domain | the domain named \"people\", with a total budget of ε = 8.2 at δ = 2.5e-06 |", "including this one | 1 |", "| revised | to ε 8.2: a second hospital |",
+		"All these runs together stay within the domain's ε = 8.2",
 	} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("PRIVACY.md lacks %q:\n%s", want, text)

@@ -85,11 +85,11 @@ its planned steps, and for a few spare steps to repeat any that are lost in a cr
 
 {{if .Domain.Public}}The images are declared public. Other runs on the same images have budgets of
 their own, and what they spent adds to this run's ε.
-{{else}}The ledger knows these images under a name, their *data domain*. The domain has one total budget for all runs on these images that this ledger admits, including trial runs.
+{{else}}The private images are registered in the ledger as a *data domain*. The domain has one total budget for all runs on these images that this ledger admits, including trial runs.
 {{if .Domain.Overdrawn}}The data domain is **overdrawn**: the ledger was restored from a checkpoint, and the
 steps that may have been lost with it cost more than the domain's budget allowed. The total that
 the domain's runs spent is in 'dploda domain show {{.Domain.Domain}}'.
-{{else}}All these runs together stay within its ε = {{printf "%g" .Domain.Limit}} at δ = {{printf "%g" .Domain.Delta}}. Any ε that another ledger has spent on these images comes on top.
+{{else}}All these runs together stay within the domain's ε = {{printf "%g" .Domain.Limit}} at δ = {{printf "%g" .Domain.Delta}}. Any ε that another ledger has spent on these images comes on top.
 The owner of the images can raise the domain's budget later. A newer copy of the ledger, which you can ask the owner for, would show that.
 {{end}}{{end}}
 ## How the private images were used
@@ -128,11 +128,11 @@ This is what the run computed from the private images:
 | unit | {{.Unit}} |
 | accountant (the method that computed ε) | {{.Accountant}} |
 | cross-check by Rényi DP | granted ε ≤ {{up .RDPEpsilonGranted}}, spent ε ≤ {{up .RDPEpsilonSpent}}. This method is less tight, so its bounds are expected to lie above the figures in this statement |
-| nominal number of units | {{with .DeclaredSize}}{{.}} declared, and {{end}}{{.NominalSize}} in training. {{if .HoldsOut}}The second figure is the first one minus the share that is not trained on. Neither is a true count{{else}}This is not a true count{{end}} |
+| nominal number of units (the owner's estimate, not a count) | {{if .HoldsOut}}{{.DeclaredSize}} declared, and {{.NominalSize}} in training. The second number is the first one minus the share that is not trained on{{else}}{{.NominalSize}}{{end}} |
 | base model that the run started from{{if not .EarlierAdapters}}, public{{end}} | sha256 {{.Base.SHA256}}{{with .Base.PublicData}}, trained on {{.}}{{end}} |
 {{with .Base.Autoencoder}}| autoencoder, public | sha256 {{.SHA256}}, trained on {{.PublicData}}; not changed by the run. The guarantee holds only if it has not learned from the private images |
 {{end}}| earlier private training in the base model | {{range $i, $a := .EarlierAdapters}}{{if $i}}; {{end}}{{$a}}{{else}}none{{end}} |
-{{with .Domain}}| data domain | {{if .Public}}{{.Summary}}{{else}}{{.Domain}}: a total budget of ε = {{printf "%g" .Limit}} at δ = {{printf "%g" .Delta}}{{end}} |
+{{with .Domain}}| data domain | {{if .Public}}{{.Summary}}{{else}}the domain named "{{.Domain}}", with a total budget of ε = {{printf "%g" .Limit}} at δ = {{printf "%g" .Delta}}{{end}} |
 | runs in the data domain, including this one | {{len .Runs}} |
 {{range .Revisions}}| revised | to ε {{printf "%g" .Epsilon}}: {{.Reason}} |
 {{end}}{{end}}| id of this run | {{.RunID}} |
@@ -176,8 +176,8 @@ func (s *Statement) InWords() string {
 	for _, bound := range s.Membership {
 		fmt.Fprintf(&b, " A test with a false-positive rate of %s has a true-positive rate of at most %s.", bound.Accused(), bound.Found())
 	}
-	b.WriteString(" For a blind guess, the two rates would be equal. These bounds are computed from this run's noise in all planned and spare steps, so they are tighter than what ε and δ alone imply. They do not include other runs. " +
-		"The guarantee hides individuals, so the results can still show patterns that many people in the data share.")
+	b.WriteString(" For comparison, a blind guess has a true-positive rate equal to its false-positive rate. The rates above are computed from this run's own noise settings, which gives tighter bounds than ε and δ alone would. Other runs on the same images would help the attacker further. " +
+		"The guarantee does not hide patterns that many people in the data share.")
 	return b.String()
 }
 

@@ -12,7 +12,7 @@ func TestTheScoreComesFirstWithChanceAndAdvice(t *testing.T) {
 		s := section.NewScore(right, 500-right, 5)
 		s.Chance = 0.125
 		lines := strings.Split((&Report{Name: "cells", Score: s}).Summary("run"), "\n")
-		if !strings.HasSuffix(lines[1], "by a noisy count; always answering the same class gives 12.5 % if the classes are equally large, and more otherwise") || strings.Contains(lines[2], "That is poor") != poor {
+		if !strings.HasSuffix(lines[1], "from noisy counts; always answering the same class gives 12.5 % if the classes are equally large, and more otherwise") || strings.Contains(lines[2], "That is poor") != poor {
 			t.Errorf("with %v of 500 right:\n%s", right, strings.Join(lines, "\n"))
 		}
 	}

@@ -206,7 +206,7 @@ func (r *Report) SharedSummary(runDir string) string {
 	}
 	b.WriteString(r.Labels.Text())
 	if r.EpsilonSpent != nil {
-		line("privacy spent", "ε %s of %g at δ %g", privacy.UpTo(3, *r.EpsilonSpent), r.EpsilonBudget, r.Delta)
+		line("privacy spent", "ε %s of %g at δ %g", privacy.UpTo(2, *r.EpsilonSpent), r.EpsilonBudget, r.Delta)
 	} else {
 		line("privacy spent", "test mode: nothing here is private (ε = ∞)")
 	}
@@ -257,7 +257,7 @@ func (r *Report) SharedSummary(runDir string) string {
 	}
 	line("look at", "%s", runDir+"/share/report.html")
 	if !r.Direct {
-		line("look for copies", "dploda nearest --run %s", terminal.Quote(runDir))
+		line("find memorised images", "dploda nearest --run %s", terminal.Quote(runDir))
 	}
 	if !r.TestMode {
 		line("privacy statement", "%s", runDir+"/share/PRIVACY.md")
@@ -282,10 +282,10 @@ func (r *Report) summariseScore(line func(label, format string, args ...any)) {
 	}
 	line("on held-out real images", "%s", s.Sentence())
 	if s.Interval != nil {
-		line("", "(Right and wrong answers were counted with privacy noise, so the figures may disagree. Ranges are 99 %% intervals.)")
+		line("", "(Right and wrong answers were counted with privacy noise, so each percentage is an estimate. Ranges are 99 %% intervals.)")
 	}
-	if s.Balanced() {
-		line("", "%s", s.AccuracySentence())
+	if s.Balanced() && s.Accuracy != nil {
+		line("", "plain %s", s.AccuracySentence())
 	}
 	if c := s.ByClass; c != nil && c.Measured > 0 && len(c.Classes) <= maxSummaryClasses {
 		for _, class := range c.Classes {

@@ -79,7 +79,7 @@ func newGuide(r *phase.Run) *guide {
 	p.Info = phase.Info{
 		Name: name, Cheaper: "lower guide.share", File: File, Dispensable: true,
 		Note:     "This phase privately measures each class's average image statistics, such as textures. The synthetic images will be optimised to match them.",
-		Releases: File + " holds each class's noised count, and the noised means of its texture statistics and edge maps. It also holds a classifier fitted to noised sums. These are used to make each synthetic image look like its class",
+		Releases: File + " holds each class's noised count, and the noised means of its texture statistics and edge maps. It also holds a classifier fitted to noised sums",
 	}
 	p.mentionBlocks()
 	if len(r.Attributes) > 0 {
@@ -90,7 +90,7 @@ func newGuide(r *phase.Run) *guide {
 
 func (p *guide) mentionBlocks() {
 	for _, k := range p.settings.kinds()[1:] {
-		p.Releases += ". It holds such means and such a classifier of " + k.About().Short + " too"
+		p.Releases += ". The file also holds each class's noised means of the " + k.About().Name + ", and a noised classifier on those features"
 	}
 }
 

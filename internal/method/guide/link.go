@@ -88,8 +88,9 @@ func (l Link) CohortSize() int { return l.Steering.Cohort }
 func (l Link) ClassCounts() []float32 { return l.texture().counts }
 
 func (l Link) Note() string {
-	return "In the last stage of drawing, the pixels of each synthetic image were optimised (steered) to make it more typical of its class. " +
-		"This used the class's " + l.statistics() + " and a linear classifier, both fitted to the private images with differential privacy. " +
+	return "The guide turns an image into a feature vector, which consists of " + l.statistics() + ". " +
+		"With differential privacy, the run learnt each class's mean feature vector, and a linear classifier that predicts the class from a feature vector. " +
+		"As a last step, the pixels of each synthetic image were optimised (steered) to make the image more typical of its class, as judged by the guide. " +
 		"Steered images may be easier to classify than real ones, so use them to train a classifier and not to test it."
 }
 

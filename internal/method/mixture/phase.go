@@ -99,10 +99,10 @@ func calibrate(r *phase.Run, epsilon, signal float64) (phase.Phase, error) {
 			" of the private images. Its means, covariances and weights are all computed from noised sums. Each synthetic image starts as a random draw from this mixture",
 	}
 	if s.Findings {
-		p.Releases += ". The file also holds the noised mean appearance and position of the patch that best distinguishes each class"
+		p.Releases += ". The run also searched each private image for the patch that gives the strongest evidence of the image's class. The file holds these patches' mean appearance and position, with noise"
 	}
 	if s.hasBlobs() {
-		p.Releases += ", and the noised mean pixels, places, size and contrast of a spot that tells a class"
+		p.Releases += ". A second search looked for small round findings, such as nodules. The file holds noised statistics of their appearance, position, size and contrast"
 	}
 	if len(r.Attributes) > 0 {
 		p.Releases += ". Each further label has a noised effect on the means and shares"
@@ -127,7 +127,7 @@ func (f *fit) Starts() (draw func(class, ordinal int, random *draws.Stream) []fl
 }
 
 func (p *mixturePhase) Report(_ context.Context, o *phase.Outcome) (section.Section, error) {
-	summary := "In the first stage of drawing, a Gaussian mixture model gives each synthetic image a random rough layout and colours. The diffusion model then refines that image. " +
+	summary := "This is a Gaussian mixture model. Each synthetic image starts as a random sample from it, which gives the image a rough layout and colours. The diffusion model then refines that image. " +
 		"The mixture was fitted to " + p.spec.subject() + " of the private images, with differential privacy."
 	return o.Summarise(summary), nil
 }

@@ -35,7 +35,7 @@ func openTokens(_ spec, settings json.RawMessage) *block {
 	}
 	order := floatsOf(argsort(ranks)[:min(s.Len(), maxTerms)])
 	return &block{
-		subject: "maps of tokens", terms: len(order), weight: 1,
+		subject: "feature maps", terms: len(order), weight: 1,
 		tensors: []safetensors.Tensor{tensor("token_order", order), tensor("grid", floatsOf(s.Grid[:]))},
 		decode: func(terms []float32) []float32 {
 			tokenMap := make([]float32, s.Len())

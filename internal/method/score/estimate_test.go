@@ -42,7 +42,7 @@ func TestAConstantAnswerIsNotPraised(t *testing.T) {
 		}
 	}
 	s := released(random, 1e-3, counts{2700, 300}, counts{24, 6}, counts{})
-	if want := "balanced accuracy 85.0 % ± 0.0 by a noisy count, over only 2 of 3 classes; chance level is 50 %"; s.Sentence() != want || s.Advice() != "" {
+	if want := "balanced accuracy 85.0 % ± 0.0 from noisy counts, over only 2 of 3 classes; chance level is 50 %"; s.Sentence() != want || s.Advice() != "" {
 		t.Errorf("a good classifier gets %q and %q", s.Sentence(), s.Advice())
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
@@ -116,6 +117,23 @@ func TestOneFolderForTrainingAndTestIsScoredInSequence(t *testing.T) {
 		r.Spec.Score, r.Spec.Data.Split = &config.Score{Parallel: true, TestImages: true}, config.Split{Train: train, Test: []string{"val*"}}
 		if budgetOf(r).parallel != want {
 			t.Errorf("training on %s: parallel is %v", train, !want)
+		}
+	}
+}
+
+func TestTheStatementSaysWhatBecomesOfAnImageInBothSplits(t *testing.T) {
+	for once, want := range map[bool]string{false: "counts as two", true: "was left out of both"} {
+		r := runOf(1000, 1, 1, 10)
+		r.Spec.Score = &config.Score{Parallel: true, TestImages: true, HeldOut: 0.1, Epsilon: 1}
+		if once {
+			r.Spec.Data.Copies = config.CopiesOnce
+		}
+		p, err := newPhase(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if said := p.About().Releases; !strings.HasSuffix(said, want) {
+			t.Errorf("copies count once: %v, and the statement says %q", once, said)
 		}
 	}
 }

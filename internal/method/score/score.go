@@ -79,11 +79,15 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	p.Info = phase.Info{Name: "score", Mechanisms: []plan.Mechanism{m}, Epsilon: b.epsilon, Cheaper: "lower score.epsilon", TestImages: c.TestImages}
 	p.Note = "This phase tests the classifier on real images that were kept out of training."
 	if b.parallel {
-		p.Note += " Training spent no ε on those images, so this test fits into the same budget."
+		p.Note += " These images get the run's full ε for the test, just as the other images got it for training."
 	}
 	if c.TestImages {
-		p.Releases = "the score counted the data folder's test images, which ε covers like the training images; that the folder has enough of them is a setting, declared public"
-		if b.parallel {
+		p.Releases = "the held-out images of the phase \"score\" are the owner's own test set, and ε covers them like the training images. " +
+			"If the owner's test set had been very small, dploda would normally have ignored it. So you can infer that the set is not very small, and ε does not cover that fact"
+		switch {
+		case r.Spec.SplitsApart():
+			p.Releases += ". Any image that was among both the training and the test images was left out of both"
+		case b.parallel:
 			p.Releases += ". An image that is among both the training and the test images counts as two"
 		}
 	} else {
@@ -132,7 +136,7 @@ func (p *score) classNote() string {
 	n := p.run.Spec.NominalHeldOut()
 	noise := estimate(make([]float64, p.classDim), budgetOf(p.run).sigma(p.run), p.run.Classes)
 	if p.TestImages {
-		return fmt.Sprintf("the score is measured on the folder's test images, where a class needs about %.0f %s for its recall to be measured", noise.ByClass.MinUnits(), p.run.Counted())
+		return fmt.Sprintf("the run will measure a classifier's accuracy on the folder's test images; classes with very few test %[2]s (under %.0[1]f) will probably be left out, because noise would swamp them", noise.ByClass.MinUnits(), p.run.Counted())
 	}
 	points := 100 * noise.Noise / float64(n)
 	text := fmt.Sprintf("accuracy will be measured on about %s %s that are held out of training. The privacy noise in that accuracy has a standard deviation of up to %.2g percentage points. Classes with fewer than about %.0f held-out %[2]s, if you have any, will get no recall",

@@ -48,7 +48,7 @@ func (n Network) Describe() string {
 	case WRN:
 		return "WRN-16-4 with group normalisation"
 	case ContrastCNN:
-		return "CNN (32-64-128) with local contrast"
+		return "CNN (32-64-128) with each pixel's local contrast as an extra input"
 	case Tanh:
 		return "tanh CNN with group normalisation"
 	}

@@ -119,9 +119,9 @@ func (s *Score) Sentence() string {
 // source says how the score was measured.
 func (s *Score) source() string {
 	if s.Sites > 1 {
-		return fmt.Sprintf("by a noisy count at %d sites", s.Sites)
+		return fmt.Sprintf("from noisy counts at %d sites", s.Sites)
 	}
-	return "by a noisy count"
+	return "from noisy counts"
 }
 
 // AccuracySentence states the plain accuracy beside that of the best constant answer.

@@ -14,7 +14,7 @@ import (
 // that the other coordinators adopt the leader's file.
 func (s *privateSteps) postProcess(ctx context.Context, fit *phase.Fit) ([]byte, error) {
 	name := fit.Mechanism.Phase
-	title := "post-process the " + name
+	title := "post-process the noised results of the earlier phase '" + name + "' (this costs no ε)"
 	if !s.postProcessOnWorkers {
 		s.obs.Stage(title)
 		return fit.Result(ctx)

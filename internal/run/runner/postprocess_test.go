@@ -25,7 +25,7 @@ func TestWorkersComputeThePilotThatAProcessorWould(t *testing.T) {
 				t.Fatalf("the run ended before the stage %q: %v", stage, err)
 			}
 		}
-		runUntil("post-process the guide")
+		runUntil("post-process the noised results of the earlier phase 'guide' (this costs no ε)")
 		if !onWorkers {
 			earlier := bytes.Replace(fileOf(t, opts.Out, rundir.IdentityFile), []byte(`,"post_process_on_workers":true`), nil, 1)
 			must(t, os.WriteFile(filepath.Join(opts.Out, rundir.IdentityFile), earlier, 0o600))

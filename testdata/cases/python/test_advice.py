@@ -72,7 +72,7 @@ def test_from_init_to_the_accuracy_of_a_retrained_classifier() -> None:
 def test_a_wrong_unit_is_corrected_and_a_stopped_run_is_closed() -> None:
     init()
     register = f"dploda domain register pictures --epsilon 8 --delta 1e-05 {PLACES}"
-    assert "for one group" in shell(register)
+    assert "protecting each group" in shell(register)
     shell(f"{register} --unit image")
     run = f"dploda run mine.yaml {PLACES}"
     shell(printed(shell(run, 1), "domain register"))

@@ -220,7 +220,7 @@ func (d *Draft) Owner() string {
 	var b strings.Builder
 	f, whose := d.Found, ""
 	if !d.Spec.Data.Public {
-		whose = " (the counts below are exact, so keep them private; the config gets only your --nominal-size)"
+		whose = " (the counts below are exact, so keep them private)"
 	}
 	fmt.Fprintf(&b, "%s%s:\n", f.Folder, whose)
 	fmt.Fprintf(&b, "  format %q: %s %s, and %s\n", f.Kind, terminal.Count(f.Images, "image"), f.Labelling(), terminal.Count(f.TestImages, "separate test image"))

@@ -73,7 +73,7 @@ func (d Data) JudgeSmallestClass(r *runplan.Plan) (verdict, sentence string) {
 	if verdict == "" {
 		return "", ""
 	}
-	return verdict, fmt.Sprintf("the smallest class, %q, has %s; verdict at ε %g: %s (%s)",
+	return verdict, fmt.Sprintf("the smallest class, %q, has %s; with a privacy budget of ε %g, the verdict is: %s (%s)",
 		d.Images.Classes()[slices.Index(weights, least)], classSize(r, least), r.Spec.Privacy.Epsilon, forecast.Label(verdict), advice)
 }
 
