@@ -95,7 +95,7 @@ func TestBelowTheMinimumTheRunWaits(t *testing.T) {
 	x.change = func(o *Options) { o.MinWorkers = 2 }
 	waited := 0
 	x.watch = func(p Progress) {
-		if strings.Contains(p.Note, "1 of at least 2") {
+		if strings.Contains(p.Note, "1 ready, 2 needed") {
 			waited++
 			x.fleet.join("b", 1)
 		}

@@ -191,7 +191,7 @@ func TestSiteWaitsForWorkers(t *testing.T) {
 		s.kill("w1")
 		s.wait("that status says what the run waits for", func() bool {
 			st, ok := s.ask()
-			return ok && st.Job != nil && strings.Contains(statusText(st, nil), "waiting for workers: 1 of at least 2 are ready")
+			return ok && st.Job != nil && strings.Contains(statusText(st, nil), "waiting for workers: 1 ready, 2 needed")
 		})
 		s.up("w1")
 	}}})

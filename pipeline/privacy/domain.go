@@ -189,7 +189,7 @@ func (f *Domain) Rows(t *terminal.Table) {
 	case f.Versions > 1:
 		t.Row("  data", "recorded with each run; whether the images changed between them is private, and not in the ledger")
 	case f.Versions == 0:
-		t.Row("  data", "no run has used this domain yet")
+		t.Row("  data", "no images yet; the first run records which ones this budget covers")
 	default:
 		t.Row("  data", "%s of the images recorded", terminal.Count(f.Versions, "version"))
 	}

@@ -189,7 +189,7 @@ var (
 			"dploda lists these facts in a private table, the manifest, with one row for each image. " +
 			"The guarantee compares two such tables that differ in one unit only. " +
 			"The owner can print the manifest with 'dploda inspect data --list'",
-		"does not cover how the manifest was prepared before the run, for example how labels were matched to image files",
+		"takes the manifest as given. It would not hold if, in preparing the manifest, one person's files had changed another person's rows, for example through labels that were matched to the wrong image files",
 		"does not hide that the images passed the input checks, because a run starts only if they do",
 		"does not cover timing: anyone who watched the machines during the run could see how long each step took",
 	}

@@ -85,7 +85,7 @@ its planned steps, and for a few spare steps to repeat any that are lost in a cr
 
 {{if .Domain.Public}}The images are declared public. Other runs on the same images have budgets of
 their own, and what they spent adds to this run's ε.
-{{else}}The private images are registered in the ledger as a *data domain*. The domain has one total budget for all runs on these images that this ledger admits, including trial runs.
+{{else}}The private images are registered in the ledger as a *data domain*. The domain has one total budget. Every run on these images that uses this ledger, even a trial run, spends from that budget.
 {{if .Domain.Overdrawn}}The data domain is **overdrawn**: the ledger was restored from a checkpoint, and the
 steps that may have been lost with it cost more than the domain's budget allowed. The total that
 the domain's runs spent is in 'dploda domain show {{.Domain.Domain}}'.

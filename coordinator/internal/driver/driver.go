@@ -161,7 +161,7 @@ func (d *Driver) dispatch(ctx context.Context, effect core.Effect) ([]core.Event
 		d.Awaited = 0
 		d.Phase.DropSum()
 	case core.Wait:
-		note := fmt.Sprintf("waiting for workers: %d of at least %d are ready", e.Ready, e.Need)
+		note := fmt.Sprintf("waiting for workers: %d ready, %d needed", e.Ready, e.Need)
 		d.Log.Info(note)
 		d.Idle = true
 		d.Phase.Report(note)

@@ -79,11 +79,11 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	p.Info = phase.Info{Name: "score", Mechanisms: []plan.Mechanism{m}, Epsilon: b.epsilon, Cheaper: "lower score.epsilon", TestImages: c.TestImages}
 	p.Note = "This phase tests the classifier on real images that were kept out of training."
 	if b.parallel {
-		p.Note += " These images get the run's full ε for the test, just as the other images got it for training."
+		p.Note += " No image is used for both training and testing, so the ε of this test is not added to the ε of the training."
 	}
 	if c.TestImages {
 		p.Releases = "the held-out images of the phase \"score\" are the owner's own test set, and ε covers them like the training images. " +
-			"If the owner's test set had been very small, dploda would normally have ignored it. So you can infer that the set is not very small, and ε does not cover that fact"
+			"Using that test set reveals that it is not very small, because dploda normally tests on other images if it is. ε does not cover this fact"
 		switch {
 		case r.Spec.SplitsApart():
 			p.Releases += ". Any image that was among both the training and the test images was left out of both"

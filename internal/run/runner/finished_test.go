@@ -59,7 +59,7 @@ func TestWhatTheOwnerGetsOfAShortRun(t *testing.T) {
 		if n := strings.Count(pictures, "<img"); n != 3*36 || strings.Contains(page, "Side by side") {
 			t.Errorf("%d images come first", n)
 		}
-		for _, want := range []string{"one image, not one person", "a false-positive rate of 1 %", `stage "classifier"</td>`, "It survived 1 interruption."} {
+		for _, want := range []string{"one image, not one person", "a false-positive rate of 1 %", `stage "classifier"</td>`, "The run finished in spite of 1 interruption."} {
 			if !strings.Contains(rest, want) {
 				t.Errorf("the page lacks %q", want)
 			}
