@@ -200,7 +200,7 @@ func TestMatricesAreWrittenRowByRow(t *testing.T) {
 func TestNoLessIsToldThanWasSpent(t *testing.T) {
 	epsilon := 1.5001
 	r := &Report{EpsilonSpent: &epsilon, EpsilonBudget: 2}
-	if text := r.Sentence() + r.Summary("out"); !strings.Contains(text, "ε 1.51 of 2") || !strings.Contains(text, "ε 1.501 of 2") {
+	if text := r.Sentence() + r.Summary("out"); strings.Count(text, "ε 1.51 of 2") != 2 {
 		t.Errorf("of ε %v is told\n%s", epsilon, text)
 	}
 }
@@ -220,7 +220,7 @@ func TestReportOfPrivateDataHasNoAccuracy(t *testing.T) {
 	}
 	accuracy := 0.5
 	report := &Report{Name: "x", EpsilonSpent: &epsilon, EpsilonBudget: 2, Delta: 1e-5, ClassifierAccuracy: &accuracy}
-	for _, want := range []string{"ε 1.500 of 2", "50.0 %", "out/share/PRIVACY.md"} {
+	for _, want := range []string{"ε 1.50 of 2", "50.0 %", "out/share/PRIVACY.md"} {
 		if got := report.Summary("out"); !strings.Contains(got, want) {
 			t.Errorf("the summary lacks %q:\n%s", want, got)
 		}
