@@ -183,13 +183,13 @@ var (
 		"assumes that the machines that made this folder, and their disks, can be trusted",
 		secretDestroyed,
 		"does not cover other uses of the same images. For example, dploda may also have trained on them on another machine, which keeps its own record of runs. The ε of those runs would add to this run's ε",
-		"does not cover runs on edited copies of these images. dploda limits the total ε of all runs on an image, but recognises the image only by its exact pixels. A scaled, cropped or re-encoded copy could escape that limit, and so could another image of the same person",
+		"does not cover runs on edited copies of these images. Within one record of runs, dploda limits the total ε that is spent on an image. But it recognises the image only by its exact pixels. A scaled, cropped or re-encoded copy could escape that limit, and so could another image of the same person",
 		"does not cover the settings that the owner declared public, such as the names of the classes and the size of the images",
 		"covers more than the pixels of each image. The path, the labels and annotations, the patient id that an image is filed under, and its use for training or testing are covered too. " +
 			"dploda lists these facts in a private table, the manifest, with one row for each image. " +
 			"The guarantee compares two such tables that differ in one unit only. " +
 			"The owner can print the manifest with 'dploda inspect data --list'",
-		"takes the manifest as given. It would not hold if, in preparing the manifest, one person's files had changed another person's rows, for example through labels that were matched to the wrong image files",
+		"takes the manifest as given. If the owner's preparation of the manifest let one unit influence another unit's rows, that influence is not covered",
 		"does not hide that the images passed the input checks, because a run starts only if they do",
 		"does not cover timing: anyone who watched the machines during the run could see how long each step took",
 	}

@@ -238,7 +238,7 @@ var allowedCalls = map[string]string{
 	`cmd/dploda: n.observer.Note("notes for the owner of the images are " + where)`:                                                                                    "the path of a file in the run's folder",
 	`cmd/dploda: n.observer.Note(terminal.OwnersEyes + text)`:                                                                                                          "for the terminal alone, and says so: TestRunOnAnImageFolder",
 	`internal/run/runner: s.obs.Note("wrote the drawn sets to " + s.opts.ExportData)`:                                                                                  setting,
-	`internal/run/runner: p.obs.Stage("self-test: one training step on dummy data (this costs no ε)")`:                                                                 noImages,
+	`internal/run/runner: p.obs.Stage("self-test: a few training steps on dummy data (this costs no ε)")`:                                                              noImages,
 	`cmd/dploda: observer.Note("the cells are jobs of the cluster at " + strings.Join(f.addresses, ", "))`:                                                             "what was typed",
 	`cmd/dploda: observer.Note(strings.TrimSpace(p.Cost()))`:                                                                                                           "of the config, the ledger and rates on random images",
 	`cmd/dploda: observer.Stage("calibrate the settings")`:                                                                                                             noImages,

@@ -99,7 +99,7 @@ func calibrate(r *phase.Run, epsilon, signal float64) (phase.Phase, error) {
 			" of the private images. Its means, covariances and weights are all computed from noised sums. Each synthetic image starts as a random draw from this mixture",
 	}
 	if s.Findings {
-		p.Releases += ". The run also searched each private image for the patch that gives the strongest evidence of the image's class. The file holds these patches' mean appearance and position, with noise"
+		p.Releases += ". The run also searched private training images for the patch that gives the strongest evidence of each image's class. The file holds these patches' mean appearance and position, with noise"
 	}
 	if s.hasBlobs() {
 		p.Releases += ". A second search looked for small round findings, such as nodules. The file holds noised statistics of their appearance, position, size and contrast"

@@ -122,7 +122,7 @@ func TestOneFolderForTrainingAndTestIsScoredInSequence(t *testing.T) {
 }
 
 func TestTheStatementSaysWhatBecomesOfAnImageInBothSplits(t *testing.T) {
-	for once, want := range map[bool]string{false: "counts as two", true: "was left out of both"} {
+	for once, want := range map[bool]string{false: "counts as two", true: "except images of one flat colour"} {
 		r := runOf(1000, 1, 1, 10)
 		r.Spec.Score = &config.Score{Parallel: true, TestImages: true, HeldOut: 0.1, Epsilon: 1}
 		if once {

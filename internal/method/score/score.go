@@ -79,14 +79,14 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	p.Info = phase.Info{Name: "score", Mechanisms: []plan.Mechanism{m}, Epsilon: b.epsilon, Cheaper: "lower score.epsilon", TestImages: c.TestImages}
 	p.Note = "This phase tests the classifier on real images that were kept out of training."
 	if b.parallel {
-		p.Note += " No image is used for both training and testing, so the ε of this test is not added to the ε of the training."
+		p.Note += " Training and this test read different images, so the ε of this test is not added to the ε of the training."
 	}
 	if c.TestImages {
 		p.Releases = "the held-out images of the phase \"score\" are the owner's own test set, and ε covers them like the training images. " +
-			"Using that test set reveals that it is not very small, because dploda normally tests on other images if it is. ε does not cover this fact"
+			"dploda normally uses the owner's test set only if that set is not very small. So its use hints at its size, and ε does not cover this hint"
 		switch {
 		case r.Spec.SplitsApart():
-			p.Releases += ". Any image that was among both the training and the test images was left out of both"
+			p.Releases += ". No image was used for both training and testing, except images of one flat colour"
 		case b.parallel:
 			p.Releases += ". An image that is among both the training and the test images counts as two"
 		}

@@ -163,7 +163,7 @@ func (r *Run) WriteStatement(g *sampler.Generator, retaken []string) (*privacy.S
 		s.Describe(p.About().Releases, p.About().Assumes...)
 	}
 	if r.Encoder != nil {
-		s.Describe("", fmt.Sprintf("holds only if DINOv2 has not learned from the private images. DINOv2 is the public network that the run used as its encoder, to extract image features (sha256 %s)", r.Encoder.Hash))
+		s.Describe("", fmt.Sprintf("holds only if DINOv2 has not learned from the private images. DINOv2 (sha256 %s) is a public encoder, a network that the run used to extract features from images", r.Encoder.Hash))
 	}
 	if n := r.SyntheticImages(); g != nil {
 		origins := results.Origins{Drawn: n}

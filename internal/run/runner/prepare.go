@@ -195,7 +195,7 @@ func checkBeforeSpending(ctx context.Context, p *prepared) error {
 	if p.Network == nil {
 		return nil
 	}
-	p.obs.Stage("self-test: one training step on dummy data (this costs no ε)")
+	p.obs.Stage("self-test: a few training steps on dummy data (this costs no ε)")
 	if err := probe(ctx, p.Plan, p.dev, p.exec.probeThreads); err != nil {
 		return err
 	}
