@@ -256,6 +256,7 @@ func (s *testSite) submitWorkers(id jobs.ID, data, base string, steps int, worke
 	if err != nil {
 		s.t.Fatal(err)
 	}
+	s.leaderStatus() // a client does not wait for a coordinator that does not listen yet
 	if err := s.client.Upload(s.t.Context(), opened, nil); err != nil {
 		s.t.Fatal(err)
 	}
