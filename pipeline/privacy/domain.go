@@ -178,18 +178,18 @@ func (f *Domain) Rows(t *terminal.Table) {
 	}
 	switch {
 	case f.Overdrawn:
-		t.Row("  left", "nothing: charges counted after a restore exceed the budget, which does not hold any more")
+		t.Row("  budget left", "nothing: charges counted after a restore exceed the budget, which does not hold any more")
 	case f.Filter != nil:
-		t.Row("  left", "%.1f %% (runs chosen after the first charge add up at Rényi order %s)", math.Floor(1000*f.Filter.Left)/10, f.Filter.Order)
+		t.Row("  budget left", "%.1f %% (runs chosen after the first charge add up at Rényi order %s)", math.Floor(1000*f.Filter.Left)/10, f.Filter.Order)
 	case f.Left != nil:
-		t.Row("  left", "%s", f.Left)
+		t.Row("  budget left", "%s", f.Left)
 	}
 	switch {
 	case f.Public:
 	case f.Versions > 1:
 		t.Row("  data", "recorded with each run; whether the images changed between them is private, and not in the ledger")
 	case f.Versions == 0:
-		t.Row("  data", "no images yet; the first run records which ones this budget covers")
+		t.Row("  data", "the first run will record which images this budget covers")
 	default:
 		t.Row("  data", "%s of the images recorded", terminal.Count(f.Versions, "version"))
 	}

@@ -33,7 +33,7 @@ func ShowDomain(view ledger.View, d ledger.DomainView) (*Domain, error) {
 func (l *Left) String() string {
 	switch epsilon := math.Floor(100*l.Fits) / 100; {
 	case l.Fraction == 1:
-		return fmt.Sprintf("all of the budget: a run may take ε %g", l.Epsilon)
+		return fmt.Sprintf("all of it: a run may take ε %g", l.Epsilon)
 	case epsilon == 0:
 		return "nothing"
 	case l.Epsilon > 1.1*l.Fits:
