@@ -56,7 +56,7 @@ and their labels. No noise was added to these settings, so **the guarantee does 
 {{end}}
 The owner also published a rough estimate of the number of units. This statement calls it the *nominal number*, and gives it under "Details". The guarantee does not cover that number either.
 
-{{with .Cohort}}The owner can divide a growing data set into *cohorts* that have no unit in common, such as one for each year's new patients. This run read only cohort {{.}}, and every privacy budget mentioned below is that cohort's.
+{{with .Cohort}}The owner can divide a growing data set into *cohorts* that have no unit in common, such as one for each year's new patients. This run read only cohort {{.}}. The total budget for all runs and the nominal number, both given below, refer to that cohort.
 
 {{end}}{{if .RegionKinds}}For masks and boxes, only the names of the categories are public. The masks and boxes themselves are protected like the pixels.
 

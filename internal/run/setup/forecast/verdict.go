@@ -89,7 +89,7 @@ func judgeClasses(r *runplan.Plan, signal float64) (verdict, advice string) {
 	case Weak:
 		return Weak, fmt.Sprintf("expect coarse images, from which a classifier learns less: at ε %g you need about %s for the noise to be small", epsilon, needed(goodSignal))
 	}
-	return Good, "expect little privacy noise, unless a class is much rarer than the others" + unknowable
+	return Good, "expect little privacy noise, though smaller classes get more" + unknowable
 }
 
 // JudgeClass is the verdict on a class of so many units. It is empty where no phase forecasts by class, and in a joint run.
