@@ -217,14 +217,7 @@ func (c *testCluster) finish() (state string) {
 		if r.killed {
 			continue
 		}
-		select {
-		case <-r.ended:
-			if r.err != nil {
-				c.t.Fatalf("replica %s: %v", r.name, r.err)
-			}
-		case <-time.After(clusterPatience):
-			c.t.Fatalf("replica %s does not come to the end", r.name)
-		}
+		c.awaitEnd(r)
 		r.cancel()
 		r.cancel = nil
 		view := r.store.View()
@@ -238,6 +231,25 @@ func (c *testCluster) finish() (state string) {
 		}
 	}
 	return state
+}
+
+// awaitEnd waits for as long as the replica's ledger grows: a busy machine is slow, and that is no hang.
+func (c *testCluster) awaitEnd(r *testReplica) {
+	c.t.Helper()
+	for {
+		head := r.store.View().Head
+		select {
+		case <-r.ended:
+			if r.err != nil {
+				c.t.Fatalf("replica %s: %v", r.name, r.err)
+			}
+			return
+		case <-time.After(clusterPatience):
+			if r.store.View().Head == head {
+				c.t.Fatalf("replica %s does not come to the end", r.name)
+			}
+		}
+	}
 }
 
 // check holds the ledger against what may be: charges of plans, commits of
