@@ -90,7 +90,7 @@ type plainLines struct {
 	last time.Time
 }
 
-func (l *plainLines) Stage(name string) { fmt.Fprintf(l.out, "stage: %s\n", name); l.last = l.now() }
+func (l *plainLines) Stage(name string) { fmt.Fprintf(l.out, "%s\n", name); l.last = l.now() }
 
 func (l *plainLines) Note(text string) { fmt.Fprintf(l.out, "%s\n", text) }
 

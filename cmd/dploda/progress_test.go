@@ -105,9 +105,9 @@ func TestPlainLines(t *testing.T) {
 	var out bytes.Buffer
 	clock := time.Unix(0, 0)
 	twoStages(&plainLines{out: &out, now: func() time.Time { clock = clock.Add(2 * time.Second); return clock }})
-	want := `stage: prototypes
+	want := `prototypes
   prototypes: 2/2 rounds
-stage: finetune
+finetune
   finetune: 2/8 steps
 a worker left
 `
