@@ -199,7 +199,7 @@ func (d *Draft) next(path, verdict string, register bool, run string) string {
 	if !d.Spec.HasBase() {
 		model, images = "it trains a direct classifier", "its images"
 	}
-	fmt.Fprintf(&b, "wrote %s: %s, with settings for %s (your --nominal-size)\n", path, model, (&phase.Run{Spec: d.Spec}).Units(d.Spec.Data.NominalSize))
+	fmt.Fprintf(&b, "wrote %s: %s, with settings for about %s\n", path, model, (&phase.Run{Spec: d.Spec}).Units(d.Spec.Data.NominalSize))
 	if i := d.Image; i[0] > 0 {
 		fmt.Fprintf(&b, "%s will be %s, %dx%d (height x width)\n", images, map[int]string{1: "grey", 3: "in colour"}[i[0]], i[1], i[2])
 	}
