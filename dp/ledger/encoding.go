@@ -216,6 +216,8 @@ func (r *reader) entry() (Entry, error) {
 		e = Complete{Run: run, Prev: prev, Phase: r.name()}
 	case kindClose:
 		e = Close{Run: run, Prev: prev}
+	case kindPublish:
+		e = Publish{Run: run, Prev: prev, List: Hash(r.take(32))}
 	case kindRestore:
 		e = Restore{Run: run, Prev: prev, Phase: r.name(), Charges: r.uint64(), Incarnation: Incarnation(r.take(16)), Reason: r.name()}
 	case kindRegister:

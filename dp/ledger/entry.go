@@ -29,7 +29,7 @@ import (
 )
 
 // Entry is one of Register, Revise, Attach, Admit, Plan, Charge, Send, Bind, Commit,
-// Exclude, Complete, Close and Restore.
+// Exclude, Complete, Close, Restore and Publish.
 type Entry interface {
 	head() (kind byte, run RunID, prev Hash)
 	appendFields(b []byte) []byte
@@ -159,6 +159,7 @@ const (
 	kindBind
 	kindExclude
 	kindCorrect
+	kindPublish
 )
 
 func (e Admit) head() (byte, RunID, Hash) {

@@ -44,6 +44,7 @@ type run struct {
 
 	without   SiteSet // of the last Exclude
 	stretches []Stretch
+	published []Hash
 }
 
 type phase struct {
@@ -114,6 +115,8 @@ func (m *Machine) Apply(raw []byte) Answer {
 		answer.Err = m.attach(e)
 	case Admit:
 		answer.Err = m.admit(e)
+	case Publish:
+		answer.Err = m.publish(e)
 	default:
 		answer.Receipt, answer.Err = m.step(id, r, e, raw)
 	}

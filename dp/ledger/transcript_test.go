@@ -84,6 +84,8 @@ func (w *world) do(f []string) string {
 		e = Attach{Prev: prev, Domain: arg["domain"], Version: named16(arg["version"])}
 	case "close":
 		e = Close{Run: run, Prev: prev}
+	case "publish":
+		e = Publish{Run: run, Prev: prev, List: named32(arg["list"])}
 	case "admit":
 		a := Admit{Run: run, Prev: prev, Domain: arg["domain"], Unit: Unit(num("unit")), Declared: uint64(num("declared")) * 1e6,
 			Budget: Budget{EpsilonMicro: 10e6, DeltaNumerator: 1, DeltaExponent: 5}}

@@ -55,6 +55,7 @@ type RunView struct {
 	Without   SiteSet
 	Stretches []Stretch
 	Used      uint64 // as in DomainView
+	Published []Hash // the List of each Publish
 }
 
 // BeyondSteps is how many charges the run has beyond its steps: what crashes have cost it. One
@@ -134,6 +135,7 @@ func (r *run) view() RunView {
 	v.Without = r.without
 	v.Stretches = slices.Clone(r.stretches)
 	v.Declared = r.declared
+	v.Published = slices.Clone(r.published)
 	for i, p := range r.phases {
 		v.Phases = append(v.Phases, PhaseView{Mechanism: r.admit.Phases[i], Charges: p.charges, Held: p.held,
 			Commits: p.commits, Lost: p.lost, Restored: p.restored, Complete: p.done, Closed: r.closed, Started: p.started, State: p.state})
