@@ -29,3 +29,22 @@ KERNEL(adam, 256, Adam) {
         a.weights[i] = a.weights[i] * a.keep - a.rate * m / divisor;
     });
 }
+
+// AddRounded adds a summed gradient times scale to integers, each term within ±limit.
+struct AddRounded {
+    int *sum;
+    const float *gradient;
+    int *failed; // set if a number is not finite
+    double scale;
+    int size, limit;
+};
+
+KERNEL(add_rounded, 256, AddRounded) {
+    each_item(a.size, [&](int i) {
+        const double v = (double)a.gradient[i] * a.scale, most = a.limit;
+        if (v - v != 0)
+            *a.failed = 1;
+        else
+            a.sum[i] += (int)rint(v < -most ? -most : v > most ? most : v);
+    });
+}
