@@ -1,18 +1,20 @@
 """Takes dploda through its work on a real GPU, and records what happens.
 
-    python tools/gpu.py --out RECORDS [--xrays DIR] [--mnist DIR] [--encoder DIR] [STEP...]
+    python tools/gpu.py --out RECORDS [--background] [--xrays DIR] [--mnist DIR] [--encoder DIR] [STEP...]
 
-The GPU builds of dploda and gpucheck must be in the PATH. The steps, each sized for ten minutes on an H200:
+The GPU builds of dploda and gpucheck must be in the PATH. The steps come in this order, the most telling first, and each
+is sized for ten minutes on an H200:
 
-  check      every op, a private step and the encoder against their references
-  sanitizer  a small private step under compute-sanitizer's memcheck and racecheck
+  speed      fine-tuning and sampling, and each op's share of the peak
+  mnist      DP-LoDA alone on MNIST, with ten million passes
+  torch      fine-tuning beside compiled PyTorch
   xrays      README's commands on the chest X-rays, with the time of each stage and the GPU's busy share
   cluster    a seeded job through a killed worker, a joining one and a killed leader, against a local run's bytes
-  speed      fine-tuning and sampling, each op's share of the peak, and compiled PyTorch
-  mnist      DP-LoDA alone on MNIST, with ten million passes
+  sanitizer  a small private step under compute-sanitizer's memcheck and racecheck
+  check      every op, a private step and the encoder against their references
 
 Each step writes RECORDS/STEP.json when it ends, and one that has its record is not repeated. The X-rays' images are kept
-as RECORDS/xrays.npz, for judge.py. The script needs Python 3.12 and, for the step speed, PyTorch.
+as RECORDS/xrays.npz, for judge.py. The script needs Python 3.12 and, for the step torch, PyTorch.
 """
 
 import argparse
@@ -85,7 +87,11 @@ def sanitizer(t: Trial) -> Record:
 
 
 def speed(t: Trial) -> Record:
-    return t.gpucheck("--only", "find,speed,kernels,torch", "--seconds", 0.5, "--python", sys.executable)
+    return t.gpucheck("--only", "find,speed,kernels", "--seconds", 0.5)
+
+
+def torch(t: Trial) -> Record:
+    return t.gpucheck("--only", "find,torch", "--seconds", 0.5, "--python", sys.executable)
 
 
 def xrays(t: Trial) -> Record:
@@ -178,7 +184,7 @@ def cluster(t: Trial) -> Record:
     return {"passed": hashes["local"] == hashes["job"], "steps": steps, "workers": sorted({w["kind"] for w in joined["workers"] if w.get("kind")}), **events, **hashes}
 
 
-STEPS = {step.__name__: step for step in (check, sanitizer, xrays, cluster, speed, mnist)}
+STEPS = {step.__name__: step for step in (speed, mnist, torch, xrays, cluster, sanitizer, check)}
 
 
 def main() -> None:
@@ -188,6 +194,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("steps", nargs="*", default=list(STEPS), metavar="STEP")
     parser.add_argument("--out", type=path, required=True, help="the folder of the records")
+    parser.add_argument("--background", action="store_true", help="return at once, and go on without the terminal; RECORDS/log says how the steps ended")
     parser.add_argument("--xrays", type=path, help="a folder with train/CLASS/* and test/CLASS/*")
     parser.add_argument("--mnist", type=path, help="a folder with MNIST's four idx files, for the steps cluster and mnist")
     parser.add_argument("--encoder", type=path, help="a folder with facebook/dinov2-small, on a machine that cannot download it")
@@ -202,6 +209,13 @@ def main() -> None:
     if unknown := set(args.steps) - set(STEPS):
         parser.error(f"there is no step {min(unknown)}")
     args.out.mkdir(parents=True, exist_ok=True)
+    if args.background:
+        if os.fork():
+            return
+        os.setsid()
+        with open(args.out / "log", "ab") as log:
+            for stream in sys.stdout, sys.stderr:
+                os.dup2(log.fileno(), stream.fileno())
     failed = False
     for name in args.steps:
         if (file := args.out / f"{name}.json").exists():
