@@ -116,6 +116,9 @@ type Data struct {
 	UnitPattern string `yaml:"unit_pattern,omitempty"`
 	// UnitArray names the numpy array, such as patient_id, that holds the unit of each training image.
 	UnitArray string `yaml:"unit_array,omitempty"`
+	// Protects is the owner's word on who is protected, which the privacy statement repeats. person declares that all
+	// images of a person lie in one unit. image declares that they need not, or that the images are not of people.
+	Protects string `yaml:"protects,omitempty"`
 
 	// Copies may be once, which init writes: units with equal pixels then count as one, and are all left out if their
 	// labels, regions or splits differ. Otherwise each copy is a unit with its own ε.
@@ -302,6 +305,10 @@ func (d *Data) check(c *checker) {
 	d.checkSkipped(c)
 	if d.Copies != "" {
 		c.oneOf("data.copies", d.Copies, CopiesOnce)
+	}
+	if d.Protects != "" {
+		c.oneOf("data.protects", d.Protects, ProtectsPerson, ProtectsImage)
+		c.require("data.protects", d.Protects != ProtectsImage || d.UnitSources() == 0, "is image, but the images are grouped into units: say person, or leave it out")
 	}
 	if !d.Drawn() {
 		d.checkFiles(c)

@@ -5,6 +5,12 @@ import "fmt"
 // UnitFallbackImage is the value of data.unit_fallback.
 const UnitFallbackImage = "image"
 
+// The values of data.protects.
+const (
+	ProtectsPerson = "person"
+	ProtectsImage  = "image"
+)
+
 // UnitRule says what one unit is, without naming a file; "" if each image is one.
 func (d *Data) UnitRule() string {
 	switch {
