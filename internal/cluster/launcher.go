@@ -70,7 +70,7 @@ func (l *launcher) run(ctx context.Context, j jobs.Job) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// A leader of the previous release may have queued a joint run that nobody has allowed.
+	// A stored queue may hold a joint run that nobody has allowed.
 	if _, admitted := l.store.View().Run(ledger.RunID(j.Job)); spec.Sites != nil && !admitted {
 		if err := api.CheckAllowed(l.store.Jobs(), spec.Sites); err != nil {
 			return "", err

@@ -6,7 +6,7 @@ import "strings"
 // hash, so these declarations cannot lie in internal/method/stored, which imports this package.
 
 // The keys that every canonical text has, by section and in order (see textOf): those of the first release.
-// These lists never change. A coordinator that does not report its keys is assumed to know exactly these.
+// These lists never change, or stored configs would get other hashes.
 var (
 	FrozenRunKeys = map[string]string{
 		"":                       "name seed data base privacy prototypes adapter finetune sample evaluate workers checkpoint_every",

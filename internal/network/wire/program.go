@@ -2,10 +2,7 @@ package wire
 
 import "strings"
 
-const (
-	versionKey  = "Dploda-Version"
-	featuresKey = "Dploda-Knows"
-)
+const versionKey = "Dploda-Version"
 
 // AddVersion returns the header of a worker's Hello, which may be nil, with the version of its program.
 // The version is for people, and is not signed.
@@ -16,8 +13,6 @@ func AddVersion(header map[string][]string, version string) map[string][]string 
 	if version != "" {
 		header[versionKey] = []string{version}
 	}
-	// Coordinators of the previous release refuse a worker that does not list these.
-	header[featuresKey] = []string{"segments", "proof", "class-counts", "unit-coins"}
 	return header
 }
 

@@ -128,11 +128,7 @@ func (p *peers) meet(ctx context.Context, conn *tls.Conn) error {
 	if err := conn.SetDeadline(deadline); err != nil {
 		return err
 	}
-	exchange := exchangeHandshakes
-	if conn.ConnectionState().NegotiatedProtocol == previousRaftProtocol {
-		exchange = exchangeWithPrevious
-	}
-	other, err := exchange(conn, p.Self())
+	other, err := exchangeHandshakes(conn, p.Self())
 	if err != nil {
 		return fmt.Errorf("the handshake with coordinator %s failed: %w", who.Name, err)
 	}

@@ -12,7 +12,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -90,10 +89,9 @@ func Listen(o Options) (*Port, error) {
 		listener.Close()
 		return nil, err
 	}
-	raft := []string{raftProtocol, previousRaftProtocol} // the preferred one first
-	protocols := []certs.Protocol{{Name: http1Protocol, Anonymous: true, Unnamed: true}}
-	for _, name := range slices.Backward(raft) {
-		protocols = slices.Insert(protocols, 0, certs.Protocol{Name: name, Roles: []certs.Role{certs.Coordinator}})
+	protocols := []certs.Protocol{ // the preferred one first
+		{Name: raftProtocol, Roles: []certs.Role{certs.Coordinator}},
+		{Name: http1Protocol, Anonymous: true, Unnamed: true},
 	}
 	p := &Port{
 		id: o.Identity, listener: listener, advertise: advertise,
@@ -109,7 +107,7 @@ func Listen(o Options) (*Port, error) {
 		o.Logger.Info("programs that check the name "+certs.ServerName+" refuse this coordinator", "cause", err)
 	}
 	p.raft = &RaftLayer{
-		queue: newQueue(advertise), standing: p.standing, config: o.Identity.ClientTLS(raft, "", certs.Coordinator),
+		queue: newQueue(advertise), standing: p.standing, config: o.Identity.ClientTLS([]string{raftProtocol}, "", certs.Coordinator),
 		peers: newPeers(o),
 	}
 	p.running.Go(p.accept)
