@@ -2,6 +2,9 @@
 // wants to know: every failure with its output, every skip with its reason,
 // the ten slowest tests and the totals. It exits 1 when a test failed.
 //
+// The arguments of `go test` may follow "--". If they have -run, it also exits 1 when
+// an alternative of that pattern, or one of the packages, has matched no test.
+//
 // With -longer it prints the arguments by which `go test` runs those tests once more
 // that said that they do more with DPLODA_TIER=full.
 package main
@@ -34,7 +37,8 @@ type result struct {
 type summary struct {
 	longer                  struct{ tests, packages map[string]bool } // those that do more with DPLODA_TIER=full
 	passed, failed, skipped []result
-	packages                []result // whole packages: build failures and panics have no test name
+	packages                []result            // whole packages: build failures and panics have no test name
+	started                 map[string][]string // the tests of each package
 }
 
 func main() {
@@ -54,13 +58,20 @@ func main() {
 		return
 	}
 	s.print(os.Stdout)
-	if len(s.failed)+len(s.packages) > 0 {
+	var unmatched []string
+	if i := slices.Index(flag.Args(), "-run"); i >= 0 {
+		unmatched = s.unmatched(flag.Arg(i + 1))
+	}
+	for _, what := range unmatched {
+		fmt.Printf("FAIL %s matches no test\n", what)
+	}
+	if len(s.failed)+len(s.packages)+len(unmatched) > 0 {
 		os.Exit(1)
 	}
 }
 
 func read(r io.Reader) (*summary, error) {
-	var s summary
+	s := summary{started: map[string][]string{}}
 	s.longer.tests, s.longer.packages = map[string]bool{}, map[string]bool{}
 	output := map[string][]string{}
 	running := map[string]string{} // the package of each test that has not ended
@@ -82,8 +93,11 @@ func read(r io.Reader) (*summary, error) {
 		}
 		res := result{name, e.Elapsed, output[name]}
 		switch e.Action {
+		case "start":
+			s.started[e.Package] = nil
 		case "run":
 			running[name] = e.Package
+			s.started[e.Package] = append(s.started[e.Package], e.Test)
 		case "pass", "skip", "fail":
 			delete(running, name)
 		}

@@ -1,6 +1,7 @@
 package imports
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -10,27 +11,37 @@ import (
 	"testing"
 )
 
-// TestClaimsNameTestsThatExist: each test that docs/results/tests.md names
-// for a claim is in one of the packages that its line names.
-func TestClaimsNameTestsThatExist(t *testing.T) {
+// TestClaimsNameTestsThatCIRuns: each test that docs/results/tests.md names for a claim is in a package that its line
+// names. One of them at least is in the quick tier, or among the privacy tests of .ci/run.
+func TestClaimsNameTestsThatCIRuns(t *testing.T) {
 	root := filepath.Join("..", "..", "..")
 	content, err := os.ReadFile(filepath.Join(root, "docs", "results", "tests.md"))
-	if err != nil {
+	script, scriptErr := os.ReadFile(filepath.Join(root, ".ci", "run"))
+	if err := errors.Join(err, scriptErr); err != nil {
 		t.Fatal(err)
 	}
+	_, list, _ := strings.Cut(string(script), "\nprivacy_tests=(")
+	list, _, _ = strings.Cut(list, ")")
 	cell := regexp.MustCompile("`([a-z/]+)`(?: and `([a-z/]+)`)?: ([^;|`]+)")
 	name := regexp.MustCompile(`(?:Test|Fuzz)[A-Z]\w*`)
 	named := 0
 	for line := range strings.Lines(string(content)) {
-		for _, m := range cell.FindAllStringSubmatch(line, -1) {
+		cells, checked := cell.FindAllStringSubmatch(line, -1), false
+		for _, m := range cells {
 			for _, test := range name.FindAllString(m[3], -1) {
 				named++
-				for _, pkg := range m[1:3] {
-					if pkg != "" && !strings.Contains(testsOf(t, filepath.Join(root, pkg)), "func "+test+"(") {
+				for _, pkg := range slices.DeleteFunc([]string{m[1], m[2]}, func(p string) bool { return p == "" }) {
+					_, body, found := strings.Cut(testsOf(t, filepath.Join(root, pkg)), "func "+test+"(")
+					if !found {
 						t.Errorf("docs/results/tests.md names %s of %s, which is not there", test, pkg)
 					}
+					body, _, _ = strings.Cut(body, "\n}\n")
+					checked = checked || !strings.Contains(body, "testtier.Need(") || slices.Contains(strings.Fields(list), test)
 				}
 			}
+		}
+		if len(cells) > 0 && !checked {
+			t.Errorf("plain .ci/run runs no test of this claim; add one to its privacy_tests: %s", line)
 		}
 	}
 	if named < 50 {
