@@ -61,7 +61,7 @@ func TestSeveralGPUsGiveTheBytesOfOne(t *testing.T) {
 		sameFiles(t, in("all", "share"), one, "mixture.safetensors", "guide.safetensors", "adapter.safetensors", "samples.npz")
 	})
 	t.Run("sample", func(t *testing.T) {
-		survives(t, func() bool { return exists(in("drawn", "sample.json")) }, "sample", "--run", in("one"), "--out", in("drawn"), "--threads", "1")
+		survives(t, func() bool { return exists(in("drawn", "sample.json")) }, "sample", "--own", "--run", in("one"), "--out", in("drawn"), "--threads", "1")
 		sameFiles(t, in("drawn"), one, "samples.npz")
 	})
 	t.Run("retrain", func(t *testing.T) {

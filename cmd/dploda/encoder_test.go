@@ -65,7 +65,7 @@ func TestAnEncoderByItsName(t *testing.T) {
 	}
 	for _, args := range [][]string{{"--run", out}, {"--run", share, "--base", "testdata/base", "--encoder", vittest.Write(t, 1)}} {
 		again := t.TempDir()
-		succeeds(t, append([]string{"sample", "--out", again}, args...)...)
+		succeeds(t, append([]string{"sample", "--own", "--out", again}, args...)...)
 		if !bytes.Equal(read(t, again, "samples.npz"), read(t, share, "samples.npz")) {
 			t.Errorf("sample %v gives other images than the run", args)
 		}
@@ -121,7 +121,7 @@ func TestAnEncoderThatOnlyTheOperatorHas(t *testing.T) {
 	}
 	for _, source := range [][]string{{"--job", j.Job.Short()}, {"--run", here, "--encoder", vittest.Write(t, 1)}} {
 		again := t.TempDir()
-		o.ok(append([]string{"sample", "--out", again}, source...)...)
+		o.ok(append([]string{"sample", "--own", "--out", again}, source...)...)
 		if sameFile(t, filepath.Join(here, "share", "samples.npz"), filepath.Join(again, "samples.npz")); o.last().Kind != jobs.Sample {
 			t.Errorf("sample %v was no job", source)
 		}

@@ -82,7 +82,7 @@ func TestMovingHouse(t *testing.T) {
 	out := filepath.Join(third, "run", "it")
 	for _, from := range []string{out, filepath.Join(out, "share")} {
 		drawn := filepath.Join(t.TempDir(), "drawn")
-		if code, _, stderr := run(t, "sample", "--run", from, "--out", drawn); code != 0 {
+		if code, _, stderr := run(t, "sample", "--own", "--run", from, "--out", drawn); code != 0 {
 			t.Fatalf("sample --run %s: exit code %d\n%s", from, code, stderr)
 		}
 		sameFile(t, filepath.Join(out, "share", "samples.npz"), filepath.Join(drawn, "samples.npz"))

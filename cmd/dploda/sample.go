@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/run/report/page"
 	"github.com/dploda/dploda/internal/system/watch"
@@ -76,9 +77,9 @@ func newSample() *cobra.Command {
 base, the public model that the run began with, so it works wherever these were copied to. However
 many images it draws, they cost no more privacy.
 
-Image i depends only on the model, the sampler's settings, the seed and i: without flags the images
-are the run's own, and a larger --n gives these and more. Run it again to resume, or to add images
-or formats. Meanwhile DIR/preview.png shows the first ones.
+The images are new: share/ has none of them, unless you give --own. Image i depends only on the model,
+the sampler's settings, the seed and i. Run it again to resume, or to add images or formats.
+Meanwhile DIR/preview.png shows the first ones.
 
   dploda sample --run run/mnist --n 60000 --out mnist60k
   dploda sample --run share --base BASE --classes 3,8 --seed 2 --out others
@@ -133,7 +134,8 @@ or formats. Meanwhile DIR/preview.png shows the first ones.
 	flags.IntVar(&steps, "steps", 0, "steps of the sampler (default the run's)")
 	flags.Float64Var(&guidance, "guidance", 0, "classifier-free guidance or the run's autoguidance, 0 for none (default the run's)")
 	flags.Float64Var(&eta, "eta", 0, "ddim: share of fresh noise, 0 to 1 (default the run's)")
-	flags.Uint64Var(&seed, "seed", 0, "other images than the run's own (default none: the run's own)")
+	flags.Uint64Var(&seed, "seed", config.FurtherSeed, "each seed gives other images")
+	flags.BoolVar(&opts.Own, "own", false, "begin with the images that share/ has, for example to get them in another format")
 	flags.IntVar(&opts.Threads, "threads", 0, "threads (default all cores); they do not change the images")
 	flags.StringSliceVar(&opts.Formats, "format", []string{sampling.FormatNPZ, sampling.FormatFolder, sampling.FormatGrid},
 		"what to write: npz (samples.npz: arr_0 uint8 [n, height, width, channels], arr_1 int64 labels), folder (images/CLASS/*.png, beside masks/ or boxes.csv if the run has them), grid (samples.png), parquet (samples.parquet, for the Hugging Face Hub); "+

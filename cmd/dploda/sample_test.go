@@ -23,14 +23,14 @@ func tinyModel(t *testing.T) string {
 	return out
 }
 
-// TestSampleAgain: without flags `dploda sample` gives the bytes of the run's own
+// TestSampleAgain: `dploda sample --own` gives the bytes of the run's own
 // samples, and killed at any moment it ends with those of an undisturbed call.
 func TestSampleAgain(t *testing.T) {
 	testtier.Need(t, "draws thousands of images")
 	t.Parallel()
 	model := tinyModel(t)
 	own := filepath.Join(t.TempDir(), "own")
-	if code, _, stderr := run(t, "sample", "--run", model, "--out", own); code != 0 {
+	if code, _, stderr := run(t, "sample", "--own", "--run", model, "--out", own); code != 0 {
 		t.Fatalf("exit code %d\n%s", code, stderr)
 	}
 	sameFile(t, filepath.Join(model, "share", "samples.npz"), filepath.Join(own, "samples.npz"))

@@ -62,7 +62,7 @@ func (f *sampleJobFlags) sample(cmd *cobra.Command, o *sampling.SampleOptions) e
 	began := time.Now()
 	spec := &config.SampleJob{
 		Images: o.Images, Classes: o.Classes, Proportions: o.Proportions, Counts: o.Counts, Where: o.Where,
-		Sampler: o.Sampler, Steps: o.Steps, Guidance: o.Guidance, Eta: o.Eta, Seed: o.Seed, Formats: o.Formats,
+		Sampler: o.Sampler, Steps: o.Steps, Guidance: o.Guidance, Eta: o.Eta, Seed: o.Seed, Own: o.Own, Formats: o.Formats,
 	}
 	if err := f.compute(cmd, jobs.Sample, spec, &o.Files, o, o.Out); err != nil {
 		return err

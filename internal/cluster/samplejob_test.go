@@ -101,9 +101,9 @@ func TestSamplingAndRetrainingAreJobs(t *testing.T) {
 
 	local := t.TempDir()
 	must(sampling.Sample(t.Context(), sampling.SampleOptions{
-		Files: files, Out: local, Counts: map[string]int{"bright": 30, "dark": 7}, Seed: new(uint64(5)), Steps: new(1), Formats: []string{"npz", "folder", "grid"},
+		Files: files, Out: local, Counts: map[string]int{"bright": 30, "dark": 7}, Steps: new(1), Formats: []string{"npz", "folder", "grid"},
 	}, nil))
-	requireFilesOf(t, local, s.results(must(s.submitFrom(run, jobs.Sample, `"counts": {"bright": 30, "dark": 7}, "seed": 5, "steps": 1`))))
+	requireFilesOf(t, local, s.results(must(s.submitFrom(run, jobs.Sample, `"counts": {"bright": 30, "dark": 7}, "steps": 1`))))
 
 	for options, opts := range map[string]retrain.Options{`"epochs": 2`: {Epochs: 2}, `"n": 12`: {Images: new(12)}} {
 		opts.Files, opts.Out = files, t.TempDir()

@@ -39,7 +39,7 @@ evaluate: {classifiers: []}`}))
 	s.worker("rented", "")
 	running[s.leaderStatus().Leader].stop()
 	share, local := s.results(run), t.TempDir()
-	drawn := must(sampling.Sample(t.Context(), sampling.SampleOptions{Files: sampling.SharedFiles{Run: share}, Out: local, Formats: []string{"npz"}}, nil))
+	drawn := must(sampling.Sample(t.Context(), sampling.SampleOptions{Files: sampling.SharedFiles{Run: share}, Out: local, Own: true, Formats: []string{"npz"}}, nil))
 	read := func(folder string) string { return string(must(os.ReadFile(filepath.Join(folder, "samples.npz")))) }
 	if drawn.Sample.Tune || read(share) != read(local) {
 		t.Errorf("the shared adapter, with %+v, does not draw the job's images", drawn.Sample)

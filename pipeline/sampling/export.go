@@ -51,7 +51,7 @@ func (r *ExportReport) Summary() string {
 func Export(ctx context.Context, opts ExportOptions, obs watch.Observer) (*ExportReport, error) {
 	report := &ExportReport{Format: opts.Format, Out: opts.Out, Notes: []string{}}
 	if opts.Format == ExportNPZ {
-		_, err := Sample(ctx, SampleOptions{Files: opts.Files, Out: opts.Out, Formats: []string{FormatNPZ}}, obs)
+		_, err := Sample(ctx, SampleOptions{Files: opts.Files, Out: opts.Out, Own: true, Formats: []string{FormatNPZ}}, obs)
 		return report, err
 	}
 	write, err := exporter(opts, report)

@@ -139,6 +139,7 @@ func TestExportOfTheRunsImages(t *testing.T) {
 	files := r.files
 	folder, _ := export(t, ExportNPZ, files)
 	opts := r.options(t, 9) // as many as the config has
+	opts.Own = true
 	if _, err := Sample(context.Background(), opts, nil); err != nil {
 		t.Fatal(err)
 	}

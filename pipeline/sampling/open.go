@@ -6,19 +6,20 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/model/adapter"
 )
 
 // Open reads a fine-tuned model, to draw from it in memory: Generator.Sample(ctx, n) returns the
-// first n images of its run. Settings, Key and Turn may be changed before; for one class alone Turn
+// n images that [Sample] draws by default, which the run's share/ lacks. Settings, Key and Turn may be changed before; for one class alone Turn
 // is its number. The images are released values, and cost no privacy.
 func Open(files SharedFiles) (*Generator, error) {
 	m, err := openShared(files)
 	if err != nil {
 		return nil, err
 	}
-	key, err := m.key(nil)
+	key, err := m.key(new(config.FurtherSeed))
 	if err != nil {
 		return nil, err
 	}

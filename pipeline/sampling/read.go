@@ -41,7 +41,7 @@ func Read(folder string) (dataset.Dataset, error) {
 			return set, nil
 		}
 	}
-	return nil, fmt.Errorf("cannot read %s (%w): 'dploda sample --format npz', with its other flags as before, draws the same images at no cost in ε", folder, err)
+	return nil, fmt.Errorf("cannot read %s (%w): 'dploda sample --format npz', with its other flags as before or with --own for a run's images, draws the same images at no cost in ε", folder, err)
 }
 
 // storedClasses follow from sample.json, unless the model chose their proportions. They are nil if nothing has them.

@@ -17,11 +17,11 @@ import (
 // It moves the set to a replicated store. The recipe and the files are those of g's chain.
 type Remote func(ctx context.Context, g *sampler.Generator, recipe results.Recipe, files map[string][]byte, set *parts.Images) (kind string, err error)
 
-// JobOptions returns the options that a cluster's job names.
+// JobOptions returns the options that a queued job names.
 func JobOptions(s *config.SampleJob) SampleOptions {
 	return SampleOptions{
 		Images: s.Images, Classes: s.Classes, Proportions: s.Proportions, Counts: s.Counts, Where: s.Where,
-		Sampler: s.Sampler, Steps: s.Steps, Guidance: s.Guidance, Eta: s.Eta, Seed: s.Seed, Formats: s.Formats,
+		Sampler: s.Sampler, Steps: s.Steps, Guidance: s.Guidance, Eta: s.Eta, Seed: s.Seed, Own: s.Seed == nil, Formats: s.Formats,
 	}
 }
 

@@ -51,7 +51,8 @@ type SampleOptions struct {
 	Steps    *int
 	Guidance *float64
 	Eta      *float64
-	Seed     *uint64 // other images than the run's own
+	Seed     *uint64 // nil: config.FurtherSeed
+	Own      bool    // begin with the images that the run's share/ has, in place of a Seed
 	Formats  []string
 	Threads  int // 0: all cores; they do not change the images
 
@@ -144,10 +145,9 @@ var formatFile = map[string]string{
 }
 
 // Sample draws images from a fine-tuned model into a folder, or goes on with
-// it. Image i is a function of the model, the settings, the seed and i alone:
-// without a seed and with the run's settings, the images are the run's own, and
-// as many more as are asked for. What it computes comes after the release of
-// the model and costs no privacy.
+// it. Image i is a function of the model, the settings, the seed and i alone.
+// Unless opts.Own is set, the images are not those of the run's share/. What it computes
+// comes after the release of the model and costs no privacy.
 func Sample(ctx context.Context, opts SampleOptions, obs watch.Observer) (*SampleReport, error) {
 	if obs == nil {
 		obs = watch.Quiet{}
@@ -163,6 +163,7 @@ func Sample(ctx context.Context, opts SampleOptions, obs watch.Observer) (*Sampl
 	kind := choice.Process().Drawing(m.adapter.Device)
 	if begun, err := results.ReadSampled(filepath.Join(opts.Out, results.SampledFile)); err == nil { // else open says why
 		kind = begun.Arithmetic
+		opts.Own = opts.Own || opts.Seed == nil && begun.Seed == nil // the folder goes on as it began
 	}
 	dev := choice.Resume(kind, obs)
 	s, err := m.plan(opts, dev)
@@ -227,9 +228,12 @@ func (m *sharedModel) plan(opts SampleOptions, dev device.Device) (*results.Samp
 	s := &results.Sampled{
 		Format: results.SampledFormat, Run: m.Name, RunID: m.RunID, TestMode: m.adapter.TestMode, Base: m.base.Hash,
 		Adapter: m.adapterHash, SupersededSampling: m.superseded(), Shape: m.base.Traits.Image,
-		Classes: m.Classes, Seed: opts.Seed, Arithmetic: dev.Kind(), Regions: m.regions(),
+		Classes: m.Classes, Arithmetic: dev.Kind(), Regions: m.regions(),
 	}
 	var err error
+	if s.Seed, err = config.SampleSeed(opts.Seed, opts.Own); err != nil {
+		return nil, terminal.Usage(err)
+	}
 	if s.Sample, err = opts.settings(m.Sample); err != nil {
 		return nil, err
 	}

@@ -98,7 +98,7 @@ class Pairs(Case):
         np.testing.assert_array_equal(synth.share.dataset("masks")[3][1], own.masks[3])
         np.testing.assert_array_equal(synth.share.dataset("boxes")[3][1]["labels"], own.boxes[3][:, 4] + 1)
         for form in "folder", "parquet":
-            dploda.command("sample", "--run", synth.share.folder, "--format", form, "--out", self.work / form)
+            dploda.command("sample", "--own", "--run", synth.share.folder, "--format", form, "--out", self.work / form)
             again = dploda.Share(self.work / form).samples()
             np.testing.assert_array_equal(again.images, own.images)
             np.testing.assert_array_equal(again.masks, own.masks)

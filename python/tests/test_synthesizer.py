@@ -139,6 +139,7 @@ class Runs(Case):
         x, names = share.sample(3)
         np.testing.assert_array_equal(x, own)
         self.assertEqual(names.tolist(), NAMES)
+        self.assertFalse(any(np.array_equal(new, held) for new in x for held in share.samples().images))
         self.assertFalse(np.array_equal(share.sample(3, fresh=True)[0], share.sample(3, fresh=True)[0]))
         self.assertNotIn("fresh=True", self.stderr.getvalue())
         self.assertEqual(share.sample(1, classes=NAMES[2:])[1].tolist(), NAMES[2:])

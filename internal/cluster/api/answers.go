@@ -97,9 +97,13 @@ func resolve(e *jobs.Submit, text string) (models []string, err error) {
 		e.Public, e.Config, hash, name, models = spec.Data.Public, string(spec.Resolved()), spec.Hash(), spec.Name, []string{spec.Start}
 	case jobs.Sample, jobs.Retrain:
 		spec, err := config.ParseSampleJob(text)
+		if err == nil && e.Kind == jobs.Sample {
+			spec.Seed, err = config.SampleSeed(spec.Seed, spec.Own)
+		}
 		if err != nil {
 			return nil, err
 		}
+		spec.Own = false
 		if e.Config, hash, err = spec.Resolved(); err != nil {
 			return nil, err
 		}

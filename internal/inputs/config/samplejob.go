@@ -32,6 +32,23 @@ type SampleJob struct {
 	Seed        *uint64        `json:"seed,omitempty"`
 	Formats     []string       `json:"format,omitempty"`
 	Epochs      int            `json:"epochs,omitempty"`
+
+	// Own is only in a request. A queued job draws the run's own images if it has no Seed.
+	Own bool `json:"own,omitempty"`
+}
+
+// FurtherSeed is the default seed of images that are drawn after a run. It lies above the seeds that people choose.
+const FurtherSeed uint64 = 1 << 32
+
+// SampleSeed returns the seed of a sampling, which is nil for the run's own images.
+func SampleSeed(given *uint64, own bool) (*uint64, error) {
+	switch {
+	case own && given != nil:
+		return nil, errors.New("--own draws the run's own images, which have no seed: leave --seed out")
+	case own || given != nil:
+		return given, nil
+	}
+	return new(FurtherSeed), nil
 }
 
 // MostRetrainEpochs is the limit of evaluate.epochs.

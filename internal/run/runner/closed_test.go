@@ -107,7 +107,7 @@ func TestARunThatIsClosedAtAnyStepGivesAModel(t *testing.T) {
 				t.Errorf("after %d steps of the guide, the model has it: %v", guide.Commits, has)
 			}
 			more := sampling.SampleOptions{
-				Files: sampling.SharedFiles{Run: o.Out}, Out: t.TempDir(), Formats: []string{sampling.FormatNPZ},
+				Files: sampling.SharedFiles{Run: o.Out}, Out: t.TempDir(), Own: true, Formats: []string{sampling.FormatNPZ},
 			}
 			_, err = sampling.Sample(t.Context(), more, nil)
 			must(t, err)

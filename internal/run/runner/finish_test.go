@@ -38,7 +38,7 @@ func TestASamplingEndsEarlyWithAReport(t *testing.T) {
 		t.Errorf("%d images were shown, and the report is of %d of %d", shown, n, report.PlannedImages)
 	}
 	// The same come from a folder that grows from the middle of its cohorts.
-	again := sampling.SampleOptions{Files: sampling.SharedFiles{Run: opts.Out}, Out: t.TempDir(), Formats: []string{sampling.FormatNPZ}}
+	again := sampling.SampleOptions{Files: sampling.SharedFiles{Run: opts.Out}, Out: t.TempDir(), Own: true, Formats: []string{sampling.FormatNPZ}}
 	for _, step := range [][2]int{{0, 55}, {55, n}} {
 		again.Images = &step[1]
 		if more, err := sampling.Sample(t.Context(), again, nil); err != nil || more.Drawn != step[1]-step[0] {

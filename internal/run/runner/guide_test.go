@@ -24,7 +24,7 @@ func TestAGuideIsChargedAndSteersWhereverItIsSampled(t *testing.T) {
 	if alone := *own.EpsilonAlone; alone < 0.95*epsilon || alone > epsilon || *own.Ablations[0].Accuracy < 0.9 {
 		t.Errorf("the guide costs %v, and has an accuracy of %v", alone, *own.Ablations[0].Accuracy)
 	}
-	again := sampling.SampleOptions{Files: sampling.SharedFiles{Run: opts.Out}, Out: t.TempDir(), Formats: []string{sampling.FormatNPZ, sampling.FormatFolder}, Threads: 3}
+	again := sampling.SampleOptions{Files: sampling.SharedFiles{Run: opts.Out}, Out: t.TempDir(), Own: true, Formats: []string{sampling.FormatNPZ, sampling.FormatFolder}, Threads: 3}
 	_, err = sampling.Sample(t.Context(), again, nil)
 	must(t, err)
 	share := filepath.Join(opts.Out, "share")

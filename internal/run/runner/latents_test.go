@@ -91,7 +91,7 @@ func TestARunOnLatents(t *testing.T) {
 		t.Errorf("the statement lacks %q", want)
 	}
 	files, out := sampling.SharedFiles{Run: opts.Out}, t.TempDir()
-	again, err := sampling.Sample(t.Context(), sampling.SampleOptions{Files: files, Out: out, Formats: []string{sampling.FormatNPZ}, Threads: 2}, nil)
+	again, err := sampling.Sample(t.Context(), sampling.SampleOptions{Files: files, Out: out, Own: true, Formats: []string{sampling.FormatNPZ}, Threads: 2}, nil)
 	must(t, err)
 	if own := fileOf(t, opts.Out, "share", "samples.npz"); !bytes.Equal(fileOf(t, out, "samples.npz"), own) || again.Shape != [3]int{1, largeSide, largeSide} {
 		t.Errorf("'sample' gives other images than the run, of %v", again.Shape)

@@ -63,7 +63,7 @@ func TestImagesStartFromAMixtureThatIsCharged(t *testing.T) {
 		}
 
 		files, out := sampling.SharedFiles{Run: opts.Out}, t.TempDir()
-		again, err := sampling.Sample(t.Context(), sampling.SampleOptions{Files: files, Out: out, Formats: []string{sampling.FormatNPZ}, Threads: 3}, nil)
+		again, err := sampling.Sample(t.Context(), sampling.SampleOptions{Files: files, Out: out, Own: true, Formats: []string{sampling.FormatNPZ}, Threads: 3}, nil)
 		must(t, err)
 		if !bytes.Equal(fileOf(t, out, "samples.npz"), fileOf(t, opts.Out, "share", "samples.npz")) || again.Shape != [3]int{1, 8, 8} {
 			t.Errorf("'sample' gives other images than the run, of %v", again.Shape)

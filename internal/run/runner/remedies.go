@@ -57,8 +57,7 @@ func reuse(folder string, commands []string) string {
 	if !disk.Exists(folder, "stages", rundir.StageReport) {
 		steps = slices.Insert(steps, 0, "resume it with the config that it began with and --out "+terminal.Quote(folder))
 	} else if steps == nil {
-		steps = []string{fmt.Sprintf("its results are in share/ there, and 'dploda sample --run %s --seed 2 --out "+
-			"more' draws other images", terminal.Quote(folder))}
+		steps = []string{fmt.Sprintf("its results are in share/ there, and 'dploda sample --run %s --out more' draws new images", terminal.Quote(folder))}
 	}
 	return fmt.Sprintf("the run in %s has the same training, so no more ε is needed: %s", folder, strings.Join(steps, ", then "))
 }

@@ -32,7 +32,7 @@ func tinyOptions(t testing.TB, share string, r *prepared, n int) sampling.Sample
 		t.Fatal(err)
 	}
 	return sampling.SampleOptions{
-		Files: sampling.SharedFiles{Run: share, Base: base}, Out: filepath.Join(t.TempDir(), "out"), Images: &n,
+		Files: sampling.SharedFiles{Run: share, Base: base}, Out: filepath.Join(t.TempDir(), "out"), Images: &n, Own: true,
 		Formats: []string{sampling.FormatFolder, sampling.FormatNPZ, sampling.FormatGrid},
 	}
 }
@@ -41,7 +41,7 @@ func tinyOptions(t testing.TB, share string, r *prepared, n int) sampling.Sample
 const inAPart = 256
 
 // TestSampleIsTheRunsOwn: from the shared files alone come the images that the
-// run itself draws, whatever the threads, and another seed gives others.
+// run itself draws, whatever the threads, and the default gives others.
 func TestSampleIsTheRunsOwn(t *testing.T) {
 	t.Parallel()
 	share, r, m := tinyShare(t)
@@ -67,13 +67,18 @@ func TestSampleIsTheRunsOwn(t *testing.T) {
 			}
 		}
 	}
-	seed := uint64(2)
-	opts.Seed, opts.Out = &seed, filepath.Join(t.TempDir(), "out")
+	opts.Own = false
+	if report, err := sampling.Sample(context.Background(), opts, nil); err != nil || report.Drawn != 0 || report.Seed != nil {
+		t.Errorf("a folder of the run's own images does not stay one: %+v, %v", report, err)
+	}
+	opts.Out = filepath.Join(t.TempDir(), "out")
 	if _, err := sampling.Sample(context.Background(), opts, nil); err != nil {
 		t.Fatal(err)
 	}
-	if bytes.Equal(readImage(t, opts.Out, r, 0), own.Image(0)) {
-		t.Error("another seed draws the same image")
+	for i := range n {
+		if bytes.Equal(readImage(t, opts.Out, r, i), own.Image(i)) {
+			t.Fatalf("by default, image %d is the run's own", i)
+		}
 	}
 }
 

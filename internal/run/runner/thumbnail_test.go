@@ -23,7 +23,7 @@ func TestARunOnThumbnailsIsSampledAgain(t *testing.T) {
 	if *report.ClassifierAccuracy < 0.9 {
 		t.Errorf("the accuracy is %v", *report.ClassifierAccuracy)
 	}
-	again := sampling.SampleOptions{Files: sampling.SharedFiles{Run: opts.Out}, Out: t.TempDir(), Formats: []string{sampling.FormatNPZ}, Threads: 3}
+	again := sampling.SampleOptions{Files: sampling.SharedFiles{Run: opts.Out}, Out: t.TempDir(), Own: true, Formats: []string{sampling.FormatNPZ}, Threads: 3}
 	drawn, err := sampling.Sample(t.Context(), again, nil)
 	must(t, err)
 	if !bytes.Equal(fileOf(t, again.Out, results.ArchiveFile), fileOf(t, opts.Out, "share", results.ArchiveFile)) || drawn.Shape != [3]int(spec.Image) {

@@ -55,7 +55,7 @@ func TestATrialRejectsHarmfulGuidanceForEverySampling(t *testing.T) {
 		if summary := report.Phases["guide"].Summary; recipe.Sample.Tune || recipe.Sample.Guidance == 90 || !strings.Contains(summary, told) {
 			t.Errorf("encoder %q: the recipe has %+v, and the report says: %s", guide.Encoder, recipe.Sample, summary)
 		}
-		again := sampling.SampleOptions{Files: sampling.SharedFiles{Run: opts.Out}, Out: t.TempDir(), Formats: []string{sampling.FormatNPZ}}
+		again := sampling.SampleOptions{Files: sampling.SharedFiles{Run: opts.Out}, Out: t.TempDir(), Own: true, Formats: []string{sampling.FormatNPZ}}
 		_, err = sampling.Sample(t.Context(), again, nil)
 		if must(t, err); !bytes.Equal(fileOf(t, again.Out, results.ArchiveFile), images) {
 			t.Errorf("encoder %q: 'sample' gives other images than the run", guide.Encoder)

@@ -90,7 +90,7 @@ class Share:
                counts: Mapping[Any, int] | None = None, where: Mapping[Any, Any] | None = None, **options: Any) -> tuple[NDArray[np.uint8], Any]:
         """Draws images from the folder's model, and returns them with their classes' names, or a table of several labels. It needs no ledger.
 
-        Equal arguments give equal images: pass fresh=True for new ones at each call. See Synthesizer.sample.
+        They are not the folder's own. Equal arguments give equal images: pass fresh=True for new ones at each call. See Synthesizer.sample.
         """
         samples = self.draw(n, fresh=fresh, seed=seed, proportions=proportions, counts=counts, where=where, **options)
         targets = samples.beyond_classes()

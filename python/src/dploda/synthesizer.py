@@ -169,7 +169,7 @@ class Synthesizer:
                counts: Mapping[Any, int] | None = None, where: Mapping[Any, Any] | None = None, **options: Any) -> tuple[NDArray[np.uint8], Any]:
         """Returns synthetic images [n, height, width, channels] and their labels, at no cost in privacy.
 
-        Equal arguments give equal images: pass fresh=True for new ones at each call, or a seed for others
+        They are not those of share/. Equal arguments give equal images: pass fresh=True for new ones at each call, or a seed for others
         that can be repeated. The labels are names if fit got names, and else indices into class_names.
         Classes are balanced unless proportions or counts say otherwise. options are flags of `dploda sample`.
 

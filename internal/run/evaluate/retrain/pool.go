@@ -20,7 +20,7 @@ func OnPool(ctx context.Context, runs []sampling.SharedFiles, opts Options, obs 
 	if err := opts.checkOut(); err != nil {
 		return nil, err
 	}
-	pool, err := sampling.SamplePool(ctx, runs, sampling.SampleOptions{Out: opts.Out, Images: opts.Images, Formats: UsualFormats}, obs)
+	pool, err := sampling.SamplePool(ctx, runs, sampling.SampleOptions{Out: opts.Out, Images: opts.Images, Own: true, Formats: UsualFormats}, obs)
 	if err != nil {
 		return nil, err
 	}

@@ -95,7 +95,7 @@ func RunOn(ctx context.Context, opts Options, remote sampling.Remote, fit Fitter
 	from := share
 	if opts.Images != nil {
 		from = opts.Out
-		_, err = sampling.Sample(ctx, sampling.SampleOptions{Files: opts.Files, Out: opts.Out, Images: opts.Images, Formats: UsualFormats, Remote: remote}, obs)
+		_, err = sampling.Sample(ctx, sampling.SampleOptions{Files: opts.Files, Out: opts.Out, Images: opts.Images, Own: true, Formats: UsualFormats, Remote: remote}, obs)
 	} else {
 		err = os.MkdirAll(opts.Out, 0o755)
 	}
