@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -46,24 +48,24 @@ func newLedgerShow() *cobra.Command {
 
 func newLedgerVerify() *cobra.Command {
 	var f siteFlags
-	var export string
+	var exports []string
 	cmd := &cobra.Command{
-		Use:   "verify [FILE]",
-		Short: "Verify a ledger or a privacy statement",
+		Use:   "verify [FILE | FOLDER]",
+		Short: "Verify a ledger, a privacy statement or a share's files",
 		Long: `verify replays the ledger that 'dploda ledger show' shows, or an exported one: the hash
-chain, every rule of the state machine, and the accountant's numbers. For a privacy.json it computes
-everything that the statement claims again from the exported ledger beside it or
-named by --ledger, and checks the model's files beside it against their hashes. A comparison's
-privacy.json is checked cell by cell. For a file it needs no private one and no network.`,
-		Args: atMostOneArg("an exported ledger or a privacy.json"),
+chain, every rule of the state machine, and the accountant's numbers. For the privacy.json of a run, of several
+runs or of a comparison, it computes all figures again from the exported ledger, and fails if a file in
+the folder is extra, missing or changed. For a folder without a ledger it checks only the files, against
+SHA256SUMS. For a file or a folder it needs nothing private and no network.`,
+		Args: atMostOneArg("an exported ledger, a privacy.json or its folder"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				f.unused(cmd, args[0]+" is verified", "state", "cluster", "identity")
 			}
-			if strings.HasSuffix(optional(args), ".json") {
-				return f.verifyStatement(cmd, args[0], export)
+			if info, err := os.Stat(optional(args)); err == nil && info.IsDir() || strings.HasSuffix(optional(args), ".json") {
+				return f.verifyStatement(cmd, args[0], slices.DeleteFunc(exports, func(path string) bool { return path == "" }))
 			}
-			if export != "" {
+			if strings.Join(exports, "") != "" {
 				return terminal.Usage(errors.New("--ledger names the ledger of a privacy.json, which is not given"))
 			}
 			events, where, err := f.ledgerOrFile(cmd, optional(args))
@@ -78,7 +80,7 @@ privacy.json is checked cell by cell. For a file it needs no private one and no 
 		},
 	}
 	f.registerBoth(cmd)
-	cmd.Flags().StringVar(&export, "ledger", "", "the exported ledger of a privacy.json (default ledger.export beside it)")
+	cmd.Flags().StringArrayVar(&exports, "ledger", nil, "the exported ledger of a privacy.json (default ledger.export beside it); repeat it for runs of several ledgers")
 	return cmd
 }
 
@@ -92,21 +94,19 @@ func (f *siteFlags) ledgerOrFile(cmd *cobra.Command, path string) ([][]byte, str
 }
 
 // verifyStatement prints every check, also of a statement that does not hold.
-func (f *siteFlags) verifyStatement(cmd *cobra.Command, path, export string) error {
-	verify := privacy.Verify
-	if privacy.IsComparison(path) {
-		verify = privacy.VerifyComparison
-	}
-	v, err := verify(path, export)
+func (f *siteFlags) verifyStatement(cmd *cobra.Command, path string, exports []string) error {
+	v, err := privacy.VerifyAny(path, exports)
 	if v == nil {
 		return err
 	}
-	made, unread := sampling.RunOf(filepath.Dir(path))
-	if unread != nil {
-		return unread
-	}
-	if made != "" {
-		err = v.OfRun(made)
+	if v.Run != "" {
+		made, unread := sampling.RunOf(filepath.Dir(v.Statement))
+		if unread != nil && err == nil { // else the checks say what is wrong with the adapter
+			return unread
+		}
+		if made != "" {
+			err = v.OfRun(made)
+		}
 	}
 	return cmp.Or(f.show(cmd, v, v.Text()), err)
 }

@@ -115,7 +115,7 @@ func checkShared(t *testing.T, out string) {
 	for _, e := range entries {
 		names = append(names, e.Name())
 	}
-	const want = "PRIVACY.md README.md adapter.safetensors config.json confusion.png curve.png diffusion_pytorch_model.safetensors dploda.json " +
+	const want = "PRIVACY.md README.md SHA256SUMS adapter.safetensors config.json confusion.png curve.png diffusion_pytorch_model.safetensors dploda.json " +
 		"events.out.tfevents.0000000000.dploda images mixture.py mixture.safetensors model_index.json pipeline.py privacy.json report.html report.json " +
 		"samples.npz samples.png scheduler_config.json"
 	if got := strings.Join(names, " "); err != nil || got != want {
@@ -194,7 +194,7 @@ func checkSpent(t *testing.T, out string) {
 		t.Fatal(err)
 	}
 	view := machine.View()
-	if len(view.Runs) != 1 || s.LedgerHead != view.Head.String() || len(s.Mechanisms) != len(view.Runs[0].Phases) {
+	if len(view.Runs) != 1 || s.LedgerHead != ledger.PrevOf(events[len(events)-1]).String() || len(s.Mechanisms) != len(view.Runs[0].Phases) {
 		t.Fatalf("the statement is of another ledger: %+v", s)
 	}
 	var charged []account.Event

@@ -9,19 +9,22 @@ import (
 type Checks struct {
 	Passed      []string `json:"passed"`
 	NotEnforced []string `json:"not_enforced"` // which could only warn the owner
+	// TestImages says that the checks also read the owner's test set. It is false in a run without one.
+	TestImages bool `json:"test_images,omitempty"`
 }
 
-// proved says what passing each check that a config can overrule proves of the images.
+// proved says what passing each check that a config can overrule proves of the images. Each line is true of all images
+// that the check lets through. None depends on whether the owner was warned, which one unit may decide.
 var proved = map[string]string{
-	"blank":        "fewer than half of the images are blank. No class consists almost entirely (over 90 %) of single-colour images",
+	"blank":        "fewer than half of the images are blank. No class consists almost entirely (over 90 %) of single-colour training images",
 	"nominal_size": "the true number of units is at least a quarter of the nominal number",
 	"empty_class":  "every class has at least one image. If there are segmentation masks or boxes, every category of them occurs at least once",
-	"unit_names":   "the labels do not look like people's names or ids: most label values are shared by several units",
-	"grouping":     "if the owner grouped the images by person, the grouping looks right: some groups have several images, and none seems to mix different people",
-	"people":       "the file names and metadata give no sign that one person appears in several units. The check can miss such a person",
-	"copies":       "the images that the run used include at most a few duplicates",
-	"masks":        "no segmentation masks seem to have been mistaken for images. If the images come with masks or boxes, those look plausible",
-	"scouts":       "if there are DICOM files, at most a few of them are by-products of a scan, such as positioning images (scout views) or dose reports",
+	"unit_names":   "if the images are grouped, at most half of the classes that occur consist of a single unit. The same holds for the values of any further categorical label. The check does not read the names",
+	"grouping":     "if the owner grouped the images, the grouping has none of the gross faults that dploda knows, such as ten images under an id like \"NA\". It may still be wrong, or leave every image on its own",
+	"people":       "a search of file names, folders, tables and DICOM tags found none of the patterns that dploda knows for one person in several units. The search can miss such a person",
+	"copies":       "fewer than 10, or fewer than 1 in 500, of the images that the run used are exact copies of an image in another unit of the same split, and no image is in four units of one split. The same limit holds for files that are named like flipped or rotated copies. Few units were left out because their copies have other labels",
+	"masks":        "at most 5 % of the files look like segmentation masks, or else under a fifth look like photographs or scans. If the images come with masks or boxes, most of those have a plausible size and place",
+	"scouts":       "by-products of a DICOM scan, such as positioning images (scout views) or dose reports, are at most 5 % of the files or all of them, unless the owner chose which to leave out",
 	"delta":        "the true number of units is less than 1/δ",
 	"noise":        "at least half of the classes have enough units that training at this ε can learn something from them, by dploda's rule of thumb",
 }
@@ -29,7 +32,7 @@ var proved = map[string]string{
 // alwaysProved is the same for the checks that every run passes.
 var alwaysProved = map[string]string{
 	"files":    "every file was usable, or else the owner had chosen to skip unusable files. No conflicts were found, such as one file that is listed under two people",
-	"capacity": "the true number of units is not far above the nominal number",
+	"capacity": "the units fit into the run's integer sums, which have room for a few times the nominal number, and often for 256 or more",
 	"overlap":  "as far as dploda's records show, no image was used under another privacy budget, and no person belongs to another cohort",
 }
 
@@ -46,17 +49,34 @@ func NewChecks(enforced []string) *Checks {
 	return c
 }
 
+const checkPeople, checkSpelling = "people", "spelling"
+
+// OwnersUnits says that the owner chose the units. The check for people then only warns of a person in several, and
+// refuses nothing but names that are spelt in two ways.
+func (c *Checks) OwnersUnits() {
+	if i := slices.Index(c.Passed, checkPeople); i >= 0 {
+		c.Passed[i], c.NotEnforced = checkSpelling, append(c.NotEnforced, checkPeople)
+	}
+}
+
 // Proves says what passing a check proves.
-func (*Checks) Proves(name string) string { return proved[name] + alwaysProved[name] }
+func (*Checks) Proves(name string) string {
+	if name == checkSpelling {
+		return "where dploda compares the units' names, no two in one split differ only in capitals, spaces, punctuation or leading zeros"
+	}
+	return proved[name] + alwaysProved[name]
+}
 
 // checksText is a section of PRIVACY.md.
 const checksText = `{{with .Checks}}## Not covered: the checks that the images passed
 
 Before it starts, a run checks the images for common mistakes, and refuses to start if a check fails. These checks add no noise.
 Since this run did start, you can infer the facts below, and **the guarantee does not cover them**. Each line begins with the name of its check.
+{{if .TestImages}}The checks read both the training images and the owner's test set{{else}}The checks read the training images, with any that were then held out of them, and no separate test set{{end}}. If the folder has several cohorts, most checks read all of them.
 
 {{range .Passed}}- {{.}}: {{sentence ($.Checks.Proves .)}}
 {{end}}{{with .NotEnforced}}
 The following checks were not enforced, so the images may have failed them: {{range $i, $name := .}}{{if $i}}, {{end}}{{$name}}{{end}}.
-{{end}}
+{{if $.UnitRule}}Where the owner chooses the units, signs that one person appears in several of them only cause a warning, and this statement never says whether there was one.
+{{end}}{{end}}
 {{end}}`

@@ -2,9 +2,12 @@ package privacy
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
+	"path/filepath"
+	"reflect"
 	"slices"
+	"strconv"
+	"strings"
 	"text/template"
 
 	"github.com/dploda/dploda/internal/system/disk"
@@ -24,6 +27,7 @@ type Combined struct {
 	Unit       string    `json:"unit"`
 	Adjacency  string    `json:"adjacency"`
 	Sources    []Source  `json:"sources"`
+	FileList   *FileList `json:"file_list,omitempty"`
 }
 
 // Guarantee is an (ε, δ).
@@ -60,7 +64,7 @@ type SourceCohort struct {
 // Combine returns the statement of all that several runs have released.
 func Combine(statements []*Statement) (*Combined, error) {
 	first := statements[0]
-	c := &Combined{Format: CombinedFormat, Unit: first.Unit, Adjacency: first.Adjacency}
+	c := &Combined{Format: CombinedFormat, Unit: first.Unit, Adjacency: first.Adjacency, FileList: NewFileList(false)}
 	var sources [][]*Statement
 	for i, s := range statements {
 		switch {
@@ -158,9 +162,10 @@ These images are differentially private with **{{.Guarantee}}** for one {{.Unit}
   one holds for all: {{.IfDisjoint}}.
 
 The runs were weighed by their released counts, which costs no privacy. Each run's own statement says what it assumes
-and what it does not cover, and all of that applies here. Check each with its own ledger:
+and what it does not cover, and all of that applies here. This command checks those statements, this one,
+and the files against their list, SHA256SUMS. Repeat --ledger if the runs are in several ledgers.
 
-    dploda ledger verify shares/N/privacy.json --ledger ledger.export
+    dploda ledger verify privacy.json --ledger ledger.export
 `))
 
 // Text returns the content of PRIVACY.md.
@@ -170,13 +175,77 @@ func (c *Combined) Text() ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// refuseCombined says how to verify a Combined statement, if the file is one.
-func refuseCombined(path string) error {
-	content, _ := disk.ReadAtMost(path, maxStatementBytes) // else readStrict says why not
+func isCombined(path string) bool {
 	var c Combined
-	if json.Unmarshal(content, &c) != nil || c.Format == 0 {
-		return nil
+	peek(path, &c)
+	return c.Format != 0
+}
+
+// verifyCombined verifies each run's statement, in shares/N beside the combined one, and combines them again.
+func verifyCombined(path string, ledgers []string) (*Verification, error) {
+	stated := new(Combined)
+	if _, err := readUnambiguous(path, stated); err != nil {
+		return nil, err
 	}
-	return fmt.Errorf("%s combines the statements of several runs: verify each shares/N/privacy.json beside it, "+
-		"with its own ledger", path)
+	if len(ledgers) == 0 {
+		beside, err := findExport(path)
+		if err != nil {
+			return nil, err
+		}
+		ledgers = []string{beside}
+	}
+	v := &Verification{Statement: path, Ledger: strings.Join(ledgers, ", ")}
+	var statements []*Statement
+	for n := 1; n == 1 || disk.Exists(filepath.Dir(path), "shares", strconv.Itoa(n)); n++ {
+		name := "shares/" + strconv.Itoa(n)
+		own, s := filepath.Join(filepath.Dir(path), name, statementFile), new(Statement)
+		part, err := Verify(own, ledgerOf(own, ledgers))
+		if part == nil {
+			return nil, fmt.Errorf("%w (give --ledger once for each ledger that has some of the runs)", err)
+		}
+		v.include(name, part)
+		peek(own, s)
+		statements = append(statements, s)
+	}
+	found, err := Combine(statements)
+	if err != nil {
+		return nil, err
+	}
+	found.FileList = stated.FileList
+	v.Checks = append(v.Checks, Check{"all runs together", stated.figures(), found.figures(), reflect.DeepEqual(stated, found)})
+	if err := v.compareList(filepath.Dir(path), stated.FileList, nil); err != nil {
+		return nil, err
+	}
+	return v, v.conclude()
+}
+
+// include adds the verification of one run: a line if it holds, and else the checks that do not.
+func (v *Verification) include(name string, part *Verification) {
+	if part.Verified {
+		v.words(name, "run "+part.Run, "run "+part.Run)
+	}
+	for _, c := range part.Checks {
+		if c.What = name + ": " + c.What; !c.Holds {
+			v.Checks = append(v.Checks, c)
+		}
+	}
+	v.Later = append(v.Later, part.Later...)
+	for _, what := range part.Unchecked {
+		if !slices.Contains(v.Unchecked, what) {
+			v.Unchecked = append(v.Unchecked, what)
+		}
+	}
+}
+
+func (c *Combined) figures() string {
+	return fmt.Sprintf("%s for one %s (%s), from %v", c.Guarantee, c.Unit, c.Adjacency, c.runs())
+}
+
+func (c *Combined) runs() (ids []string) {
+	for _, source := range c.Sources {
+		for _, cohort := range source.Cohorts {
+			ids = append(ids, cohort.Runs...)
+		}
+	}
+	return ids
 }

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"math"
 	"path/filepath"
-	"slices"
 	"text/template"
 
 	"github.com/dploda/dploda/dp/domain"
@@ -31,12 +30,13 @@ type Comparison struct {
 	Domain *Domain          `json:"domain"`
 	Cells  []ComparisonCell `json:"cells"`
 	// EarlierAdapters lists the adapters that the base holds already. What they spent adds to the budget.
-	EarlierAdapters []string `json:"earlier_private_adapters"`
-	ThreatModel     []string `json:"threat_model"`
-	ResultsSHA256   string   `json:"results_sha256"`
-	LedgerHead      string   `json:"ledger_head"`
-	LedgerEntries   int      `json:"ledger_entries"`
-	Version         string   `json:"version"`
+	EarlierAdapters []string  `json:"earlier_private_adapters"`
+	ThreatModel     []string  `json:"threat_model"`
+	ResultsSHA256   string    `json:"results_sha256"`
+	FileList        *FileList `json:"file_list,omitempty"`
+	LedgerHead      string    `json:"ledger_head"`
+	LedgerEntries   int       `json:"ledger_entries"`
+	Version         string    `json:"version"`
 }
 
 // ComparisonCell is one run of a comparison.
@@ -58,13 +58,14 @@ func NewComparison(view ledger.View, name string, cells []ComparisonCell) (*Comp
 		return nil, fmt.Errorf("the ledger does not know data domain %s", name)
 	}
 	c := &Comparison{
-		Format: ComparisonFormat, EarlierAdapters: []string{}, ThreatModel: slices.Clone(threatModel),
+		Format: ComparisonFormat, EarlierAdapters: []string{}, FileList: NewFileList(false),
 		LedgerHead: view.Head.String(), LedgerEntries: view.Entries,
 	}
 	var err error
 	if c.Domain, err = DescribeDomain(view, d); err != nil {
 		return nil, err
 	}
+	var runs []ledger.RunView
 	for _, cell := range cells {
 		id, err := ledger.ParseRunID(cell.RunID)
 		run, known := view.Run(id)
@@ -76,11 +77,9 @@ func NewComparison(view ledger.View, name string, cells []ComparisonCell) (*Comp
 		if cell.EpsilonSpent, err = Spent(view, run); err != nil {
 			return nil, err
 		}
-		if i := slices.Index(c.ThreatModel, secretDestroyed); i >= 0 && len(run.Restores) > 0 {
-			c.ThreatModel[i] = secretLeft
-		}
-		c.Cells = append(c.Cells, cell)
+		c.Cells, runs = append(c.Cells, cell), append(runs, run)
 	}
+	c.ThreatModel = threatModel(d.Register.Public, runs...)
 	return c, nil
 }
 
@@ -120,7 +119,7 @@ Each run's own statement, in its cell's share/, has its mechanisms and its base.
 
     dploda ledger verify privacy.json --ledger ledger.export
 
-computes the figures above again from the exported ledger, which is in the comparison's folder private/
+checks the files against their list, SHA256SUMS, and computes the figures above again from the exported ledger, which is in the comparison's folder private/
 ({{.LedgerEntries}} entries, head {{.LedgerHead}}). Made by dploda {{.Version}}.
 `))
 
@@ -134,8 +133,8 @@ func (c *Comparison) Markdown() ([]byte, error) {
 // IsComparison reports whether a file is a comparison's statement rather than a run's.
 func IsComparison(path string) bool {
 	var keys struct{ Cells json.RawMessage }
-	content, err := disk.ReadAtMost(path, maxStatementBytes)
-	return err == nil && json.Unmarshal(content, &keys) == nil && keys.Cells != nil
+	peek(path, &keys)
+	return keys.Cells != nil
 }
 
 // VerifyComparison is Verify for a comparison's statement.
@@ -177,6 +176,9 @@ func VerifyComparison(path, ledgerPath string) (*Verification, error) {
 	if err := v.compareLater(then, now, last); err != nil {
 		return nil, err
 	}
+	if err := v.compareList(filepath.Dir(path), stated.FileList, nil); err != nil {
+		return nil, err
+	}
 	switch results, err := disk.ReadAtMost(filepath.Join(filepath.Dir(path), ComparisonResults), maxLedgerBytes); {
 	case errors.Is(err, fs.ErrNotExist):
 		v.Unchecked = append(v.Unchecked, "results_sha256")
@@ -199,7 +201,7 @@ func replayTo(statement, ledgerPath string, entries int, head string) (then, now
 	if now, err = domain.Verify(events); err != nil {
 		return then, now, fmt.Errorf("%s is damaged or was edited: %w", ledgerPath, err)
 	}
-	if entries < 1 || entries > len(events) || ledger.HashOf(events[entries-1]).String() != head {
+	if !hasEntry(events, entries, head) {
 		return then, now, fmt.Errorf("%s is not the ledger of %s, or was cut off or edited: it has no entry %d with the hash %s", ledgerPath, statement, entries, head)
 	}
 	then, err = domain.Verify(events[:entries])

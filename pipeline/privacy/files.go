@@ -46,8 +46,8 @@ func (s *Statement) CheckFile(name string, content []byte) error {
 	return fmt.Errorf("%s does not match its SHA-256 in the privacy statement: it is damaged, was edited, or belongs to another run; copy it again from the run's share/", name)
 }
 
-// compareFiles checks the model's files beside the statement. A reviewer may have been given the
-// statement alone, so a missing file is only reported as unchecked.
+// compareFiles checks the model's files beside the statement. The folder may be a sample or an export of the run's, or
+// hold the statement alone, so a missing file is left to compareList.
 func (v *Verification) compareFiles(hashes map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(hashes)) {
 		if name != filepath.Base(name) {

@@ -4,9 +4,11 @@ package privacy
 // owner declares them public: they get no noise, and ε does not cover them.
 type Settings struct {
 	ClassNames []string `json:"class_names"`
-	Channels   int      `json:"channels"`
-	Height     int      `json:"height"`
-	Width      int      `json:"width"`
+	// Prompts are those of the classes, on a text-to-image base.
+	Prompts  []string `json:"prompts,omitempty"`
+	Channels int      `json:"channels"`
+	Height   int      `json:"height"`
+	Width    int      `json:"width"`
 	// ClassLabel and Labels are of a run with several labels: the name of the classes' column, and the other columns.
 	ClassLabel string  `json:"class_label,omitempty"`
 	Labels     []Label `json:"labels,omitempty"`
@@ -42,7 +44,8 @@ The owner of the images declared the settings below to be public. The owner may 
 and their labels. No noise was added to these settings, so **the guarantee does not cover what they reveal**.
 
     classes:    {{template "names" .ClassNames}}{{with .ClassLabel}} (the label {{printf "%q" .}}){{end}}
-{{range .Labels}}    label:      {{printf "%q" .Name}} ({{.Kind}}): {{template "names" .Values}}
+{{with .Prompts}}    prompts:    {{template "names" .}}
+{{end}}{{range .Labels}}    label:      {{printf "%q" .Name}} ({{.Kind}}): {{template "names" .Values}}
 {{- with .Separator}}, separated by {{printf "%q" .}}{{end}}{{with .None}}, or {{printf "%q" .}}{{end}}
 {{end}}{{if .RegionKinds}}    regions:    {{template "names" .RegionKinds}} ({{if .RegionBoxes}}boxes{{else}}masks{{end}})
 {{end}}    colour:     {{if eq .Channels 1}}grey{{else}}RGB{{end}}
@@ -54,9 +57,10 @@ and their labels. No noise was added to these settings, so **the guarantee does 
 {{end}}{{with .Crop}}    cropped to: {{index . 0}}x{{index . 1}}
 {{end}}{{with .Cohort}}    cohort:     {{.}}
 {{end}}
-The owner also published a rough estimate of the number of units. This statement calls it the *nominal number*, and gives it under "Details". The guarantee does not cover that number either.
+The owner also declared a number of units, which should be a rough estimate. This statement calls it the *nominal number*, and gives it under "Details". The guarantee does not cover that number either,
+nor the names, descriptions and other settings that this folder repeats from the run's config.
 
-{{with .Cohort}}The owner can divide a growing data set into *cohorts* that have no unit in common, such as one for each year's new patients. This run read only cohort {{.}}. The total budget for all runs and the nominal number, both given below, refer to that cohort.
+{{with .Cohort}}The owner can divide a growing data set into *cohorts* that have no unit in common, such as one for each year's new patients. This run trained and tested only on cohort {{.}}. The total budget for all runs and the nominal number, both given below, refer to that cohort.
 
 {{end}}{{if .RegionKinds}}For masks and boxes, only the names of the categories are public. The masks and boxes themselves are protected like the pixels.
 

@@ -31,7 +31,9 @@ type Statement struct {
 	Adjacency      string  `json:"adjacency"`
 	Unit           string  `json:"unit"`
 	UnitRule       string  `json:"unit_rule,omitempty"` // how the config groups images; a stored statement may lack it
-	Accountant     string  `json:"accountant"`          // name and version
+	// UnitDeclared is the config's data.protects: "person", "image", or "" if the owner has not said.
+	UnitDeclared string `json:"unit_declared,omitempty"`
+	Accountant   string `json:"accountant"` // name and version
 	// The same charges by Rényi DP alone: an independent upper bound.
 	RDPEpsilonGranted float64 `json:"rdp_epsilon_granted"`
 	RDPEpsilonSpent   float64 `json:"rdp_epsilon_spent"`
@@ -70,6 +72,8 @@ type Statement struct {
 
 	// Files has the SHA-256 of each of the model's files, by its name in share/.
 	Files map[string]string `json:"files_sha256,omitempty"`
+	// FileList is nil in a statement of a release that listed no files.
+	FileList *FileList `json:"file_list,omitempty"`
 
 	RunID         string `json:"run_id"`
 	LedgerHead    string `json:"ledger_head"` // hash chain over every event
@@ -164,44 +168,6 @@ func (p StatementPhase) SideCoordinates() string {
 // JSON is the statement as indented JSON.
 func (s *Statement) JSON() ([]byte, error) { return jsonfile.Encode(s) }
 
-// What a statement says of every run of this version.
-var (
-	otherUses = []string{
-		"the owner keeps a keyed hash of each image (HMAC-SHA256), so that later runs can recognise it. These hashes are not in this folder",
-		"no exact accuracy, picture or count of the private images was computed for this folder",
-	}
-	otherUsesScored = []string{
-		otherUses[0],
-		`the phase "` + domain.PhaseScore + `" tested a classifier on held-out images, and counted its right and wrong answers with noise. Every accuracy, recall and class size that the report gives for real images comes from this phase's noised counts`,
-	}
-	otherUsesPublic = []string{
-		"a keyed hash of each image (HMAC-SHA256) is kept in the run's private folder",
-		"report.json has exact accuracies on the images, which are declared public. They are not covered by this statement",
-	}
-	threatModel = []string{
-		"holds against anyone who reads this folder, even if they know all the other images in the data set",
-		"assumes that the machines that made this folder, and their disks, can be trusted",
-		secretDestroyed,
-		"does not cover other uses of the same images. For example, dploda may also have trained on them on another machine, which keeps its own record of runs. The ε of those runs would add to this run's ε",
-		"does not cover runs on edited copies of these images. Within one record of runs, dploda limits the total ε that is spent on an image. But it recognises the image only by its exact pixels. A scaled, cropped or re-encoded copy could escape that limit, and so could another image of the same person",
-		"does not cover the settings that the owner declared public, such as the names of the classes and the size of the images",
-		"covers more than the pixels of each image. The path, the labels and annotations, the patient id that an image is filed under, and its use for training or testing are covered too. " +
-			"dploda lists these facts in a private table, the manifest, with one row for each image. " +
-			"The guarantee compares two such tables that differ in one unit only. " +
-			"The owner can print the manifest with 'dploda inspect data --list'",
-		"takes the manifest as given. If the owner's preparation of the manifest let one unit influence another unit's rows, that influence is not covered",
-		"does not hide that the images passed the input checks, because a run starts only if they do",
-		"does not cover timing: anyone who watched the machines during the run could see how long each step took",
-	}
-)
-
-// What a statement says of the run's sampling secret: of a restored run there were several.
-const (
-	secretDestroyed = "assumes that nobody copied the run's sampling secret. This is the random key that decided which units each step read, and it was destroyed at the end of the run"
-	secretLeft      = "assumes that nobody has the run's sampling secrets, the keys that decide which units each step reads. The last secret was destroyed at the end of the run. " +
-		"The secret of the steps before a restore stays in the state folder that was lost, until that folder's owner destroys it"
-)
-
 // KindSeparator stands between kinds in the ledger; no kind's name has it.
 const KindSeparator = ledger.KindSeparator
 
@@ -219,23 +185,13 @@ func NewStatement(view ledger.View, id ledger.RunID) (*Statement, error) {
 	s := &Statement{
 		Format: Format, EpsilonBudget: run.Admit.Budget.Epsilon(), Delta: run.Admit.Budget.Delta(),
 		Unit: run.Admit.Unit.String(), Accountant: account.Accountant,
-		EarlierAdapters: []string{}, ThreatModel: threatModel,
-		RunID: id.String(), LedgerHead: view.Head.String(), LedgerEntries: view.Entries, OtherUses: otherUses,
-	}
-	if len(run.Restores) > 0 {
-		s.ThreatModel = slices.Clone(threatModel)
-		s.ThreatModel[slices.Index(threatModel, secretDestroyed)] = secretLeft
+		EarlierAdapters: []string{}, RunID: id.String(), LedgerHead: view.Head.String(), LedgerEntries: view.Entries,
 	}
 	s.NominalSize = run.Admit.Phases[0].Nominal()
 	s.ComputedOn(run.Kinds)
 	d, _ := view.Domain(run.Admit.Domain) // the ledger admits no run without one
 	s.Adjacency, s.DataPublic = d.Register.Adjacency.String(), d.Register.Public
-	if s.DataPublic {
-		s.OtherUses = otherUsesPublic
-	}
-	if !s.DataPublic && slices.ContainsFunc(run.Admit.Phases, func(m plan.Mechanism) bool { return m.Phase == domain.PhaseScore }) {
-		s.OtherUses = otherUsesScored
-	}
+	s.OtherUses, s.ThreatModel = usesOf(run, s.DataPublic), threatModel(s.DataPublic, run)
 	var err error
 	if s.Domain, err = DescribeDomain(view, d); err != nil {
 		return nil, err

@@ -20,7 +20,7 @@ import (
 func testStatement(t *testing.T) *Statement {
 	s := &Statement{
 		Format: Format, EpsilonGranted: 8.19999, EpsilonSpent: 7.5, EpsilonBudget: 8.2, Delta: 2.5e-6, Adjacency: "add-remove",
-		Unit: "image", Accountant: "RDP", NominalSize: 60, Base: StatementBase{SHA256: "cafe", PublicData: "drawings"}, Domain: testDomain(), EarlierAdapters: []string{}, OtherUses: otherUses, ThreatModel: threatModel,
+		Unit: "image", Accountant: "RDP", NominalSize: 60, Base: StatementBase{SHA256: "cafe", PublicData: "drawings"}, Domain: testDomain(), EarlierAdapters: []string{}, OtherUses: usesOf(ledger.RunView{}, false), ThreatModel: threatModel(false),
 		RunID: "0123", LedgerHead: "feed", LedgerEntries: 12, Version: "v1",
 	}
 	for i, p := range []plan.Spec{
@@ -151,27 +151,6 @@ func TestStatementNamesSeveralKinds(t *testing.T) {
 	}
 }
 
-// TestStatementOfARestoredRun: its first sampling secret was never destroyed, as that of other
-// runs is, for it lies where the ledger was lost.
-func TestStatementOfARestoredRun(t *testing.T) {
-	m := domaintest.Ledger(t, ledger.Budget{EpsilonMicro: 2_500_000, DeltaNumerator: 1, DeltaExponent: 5})
-	for _, restored := range []bool{false, true} {
-		if restored {
-			if err := domain.Try(m, ledger.Restore{Run: domaintest.Run, Prev: m.Head(), Phase: domaintest.Phase, Incarnation: ledger.Incarnation{1}, Reason: "lost"}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		s, err := NewStatement(m.View(), domaintest.Run)
-		if err != nil {
-			t.Fatal(err)
-		}
-		text, err := s.Markdown()
-		if err != nil || strings.Contains(string(text), ", and it was destroyed at the end of the run") == restored || strings.Contains(string(text), "stays in the state folder that was lost") != restored {
-			t.Errorf("restored %v: %v\n%s", restored, err, text)
-		}
-	}
-}
-
 // What a statement rounds, it rounds against itself; what it does not cover,
 // it names.
 func TestStatementClaimsNoMoreThanHolds(t *testing.T) {
@@ -235,7 +214,7 @@ func TestSchemaHasTheStatementsFields(t *testing.T) {
 	}
 	keys := func(m map[string]any) []string { return slices.Collect(maps.Keys(m)) }
 	compare("a statement", reflect.TypeFor[Statement](), slices.Collect(maps.Keys(schema.Properties)))
-	compare("a statement that is complete", reflect.TypeFor[Statement](), append(schema.Required, "declared_size", "unit_rule", "kinds_of_device", "membership_inference", "files_sha256", "settings_declared_public", "input_checks", "sites")) // which are optional
+	compare("a statement that is complete", reflect.TypeFor[Statement](), append(schema.Required, "declared_size", "unit_rule", "unit_declared", "file_list", "kinds_of_device", "membership_inference", "files_sha256", "settings_declared_public", "input_checks", "sites")) // which are optional
 	compare("a phase", reflect.TypeFor[StatementPhase](), keys(schema.Properties["mechanisms"].Items.Properties))
 	domain := schema.Properties["domain"].Properties
 	compare("a domain", reflect.TypeFor[Domain](), keys(domain))

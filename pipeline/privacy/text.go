@@ -51,14 +51,15 @@ A person who has m images in the data is protected less: for that person the bou
 {{else}}**The guarantee protects all images of one unit together**, however many they are.
 A unit is {{or .UnitRule "a set of images that belong together, such as one patient's"}}.
 A person who has several units in the data is protected less.
-{{end}}
+{{end}}{{.Declaration}}
+
 {{.Definition}}
 {{if .Membership}}
 {{.InWords}}
 {{end}}
 ## What is covered
 
-The guarantee covers everything in this folder, apart from the exceptions below. That includes {{if .Direct}}the classifier{{else}}the model files, the {{or .Images "images"}}{{end}} and the report.
+The guarantee covers every file that the run wrote into this folder, and whatever is computed from these files, apart from the exceptions below. That includes {{if .Direct}}the classifier{{else}}the model files, the {{or .Images "images"}}{{end}} and the report.
 These files are computed from noised sums over the private images, and from public
 data{{if .EarlierAdapters}}, and from adapters that earlier runs trained on private images. **What those runs spent adds to this
 run's ε**, for the images that they were trained on. Their own statements say how much.{{else}}.{{end}}
@@ -75,17 +76,17 @@ The guarantee has this scope:
 ` + sitesText + `## The budget
 
 dploda keeps a *ledger*, a record of every step that reads private images. The ledger lets a run start only if its budget can pay for all
-its planned steps, and for a few spare steps to repeat any that are lost in a crash.
+its planned steps, and for its spare steps, which repeat any that are lost in a crash.
 
 - The run's budget was ε = {{printf "%g" .EpsilonBudget}}.
 - All planned and spare steps together come to ε = {{up .EpsilonGranted}}. This is the *granted* ε, the figure that is guaranteed above.
 {{- if gt .EpsilonGranted .EpsilonBudget}} **It exceeds the run's budget.** The ledger was lost and restored from a
   checkpoint, so every step that might have been taken after that checkpoint had to be counted too.{{end}}
-- The steps that the run actually took come to ε = {{up .EpsilonSpent}}. This is the *spent* ε.
+- The steps that the ledger has recorded come to ε = {{up .EpsilonSpent}}. This is the *spent* ε.
 
 {{if .Domain.Public}}The images are declared public. Other runs on the same images have budgets of
 their own, and what they spent adds to this run's ε.
-{{else}}The private images are registered in the ledger as a *data domain*. The domain has one total budget. Every run on these images that uses this ledger, even a trial run, spends from that budget.
+{{else}}The private images are registered in the ledger as a *data domain*. The domain has one total budget. Every run on these images that uses this ledger spends from that budget.
 {{if .Domain.Overdrawn}}The data domain is **overdrawn**: the ledger was restored from a checkpoint, and the
 steps that may have been lost with it cost more than the domain's budget allowed. The total that
 the domain's runs spent is in 'dploda domain show {{.Domain.Domain}}'.
@@ -128,10 +129,10 @@ This is what the run computed from the private images:
 | unit | {{.Unit}} |
 | accountant (the method that computed ε) | {{.Accountant}} |
 | cross-check by Rényi DP | granted ε ≤ {{up .RDPEpsilonGranted}}, spent ε ≤ {{up .RDPEpsilonSpent}}. This method is less tight, so its bounds are expected to lie above the figures in this statement |
-| nominal number of units (the owner's estimate, not a count) | {{if .HoldsOut}}{{.DeclaredSize}} declared, and {{.NominalSize}} in training. The second number is the first one minus the share that is not trained on{{else}}{{.NominalSize}} in training{{end}} |
-| base model that the run started from{{if not .EarlierAdapters}}, public{{end}} | sha256 {{.Base.SHA256}}{{with .Base.PublicData}}, trained on {{.}}{{end}} |
+| nominal number of units (declared by the owner, not counted by dploda) | {{if .HoldsOut}}{{.DeclaredSize}} declared, and {{.NominalSize}} in training. The second number is the first one minus the share that is not trained on{{else}}{{.NominalSize}} in training{{end}} |
+| base model that the run started from | sha256 {{.Base.SHA256}}{{with .Base.PublicData}}, trained on {{.}}{{end}}{{if not .Direct}} (by its own files){{end}} |
 {{with .Base.Autoencoder}}| autoencoder, public | sha256 {{.SHA256}}, trained on {{.PublicData}}; not changed by the run. The guarantee holds only if it has not learned from the private images |
-{{end}}| earlier private training in the base model | {{range $i, $a := .EarlierAdapters}}{{if $i}}; {{end}}{{$a}}{{else}}none{{end}} |
+{{end}}| earlier private training that is recorded in the base model | {{range $i, $a := .EarlierAdapters}}{{if $i}}; {{end}}{{$a}}{{else}}none{{end}} |
 {{with .Domain}}| data domain | {{if .Public}}{{.Summary}}{{else}}the domain named "{{.Domain}}", with a total budget of ε = {{printf "%g" .Limit}} at δ = {{printf "%g" .Delta}}{{end}} |
 | runs in the data domain, including this one | {{len .Runs}} |
 {{range .Revisions}}| revised | to ε {{printf "%g" .Epsilon}}: {{.Reason}} |
@@ -142,13 +143,22 @@ This is what the run computed from the private images:
 
 ## Check it
 
-Ask the owner of the images for an export of the ledger. They have it as private/ledger.export in the run's folder, or can make one with
+The file SHA256SUMS lists all other files of this folder with their hashes. This command fails if a file is extra, missing or changed:
+
+    dploda ledger verify .
+
+Without dploda, 'sha256sum -c SHA256SUMS' finds missing and changed files, but no extra ones.
+
+To check this statement too, ask the owner of the images for an export of the ledger. They have it as private/ledger.export in the run's folder, or can make one with
 'dploda ledger export'. Then run this command, on any machine:
 
     dploda ledger verify privacy.json --ledger ledger.export
 
-privacy.json is the machine-readable form of this statement. The command recomputes its figures from the ledger, and checks
-the hashes of the model files. It does not read the text that you are reading now, so compare its output with the figures above.`))
+privacy.json is the machine-readable form of this statement. The command recomputes its figures from the ledger.
+{{with .FileList}}{{if .InLedger}}The ledger also has the hash of the run's own SHA256SUMS, so the command finds a list that was rewritten to fit other files.
+A folder that 'dploda sample' or 'export' made later has a list of its own, which no ledger has.
+{{else}}The ledger could not record the hash of SHA256SUMS, so the command does not find a list that was rewritten to fit other files.
+{{end}}{{end}}`))
 
 // Protected is what the promise is for, as the text calls it: "group" would be taken for
 // a group of people.
@@ -190,12 +200,24 @@ func (s *Statement) Definition() string {
 	return fmt.Sprintf("The guarantee means that "+change+" can raise the probability of any result from p to at most e^ε·p + δ.", s.Protected())
 }
 
+// Declaration says what the owner has declared of people and units.
+func (s *Statement) Declaration() string {
+	switch {
+	case s.UnitDeclared == "image":
+		return "The owner chose not to protect whole persons, or the images are not of people."
+	case s.UnitDeclared == "":
+		return fmt.Sprintf("The owner has not declared whether a person may have several %ss.", s.Protected())
+	}
+	return fmt.Sprintf("The owner declares that nobody has more than one %s in the data, so that each person is protected. dploda cannot prove that.", s.Protected())
+}
+
 // UnitInWords says whom the promise protects.
 func (s *Statement) UnitInWords() string {
 	text := "The unit of protection is one image, not one person: someone with several images in the data is protected less."
 	if s.Unit == ledger.UnitGroup.String() {
 		text = "The unit of protection is " + cmp.Or(s.UnitRule, "all images of one unit, as their owner grouped them") + ": someone with several units in the data is protected less."
 	}
+	text += " " + s.Declaration()
 	if s.Sites != nil {
 		text += fmt.Sprintf(" The data lie at %d sites (%s), and for someone who is a unit at two of them ε is at most %s.", len(s.Sites.Names), strings.Join(s.Sites.Names, ", "), UpTo(2, s.Sites.EpsilonAtTwo))
 		if len(s.Sites.LeftOut) > 0 {

@@ -2,6 +2,7 @@ package privacy
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -25,7 +26,9 @@ type Verification struct {
 	Statement string `json:"statement"` // paths
 	Ledger    string `json:"ledger"`
 	Run       string `json:"run_id"`
-	// LaterEntries is by how many entries the ledger has grown since.
+	// List is the hash of the list of files, if the folder has one.
+	List string `json:"list_sha256,omitempty"`
+	// LaterEntries is by how many entries the ledger has grown since, apart from the record of that list.
 	LaterEntries int `json:"later_entries"`
 	// Later are sentences on what was true when the statement was made and is not now:
 	// what the runs of its data domain may spend together.
@@ -56,12 +59,9 @@ var ErrNotVerified = errors.New("the statement does not hold")
 const sameEpsilon = 1e-9
 
 // Verify computes everything that a privacy.json claims again, from an
-// exported ledger and the model's files beside it. An empty ledgerPath means ledger.export
+// exported ledger, and checks the files beside it. An empty ledgerPath means ledger.export
 // beside the statement, or in the private folder beside its own.
 func Verify(path, ledgerPath string) (*Verification, error) {
-	if err := refuseCombined(path); err != nil {
-		return nil, err
-	}
 	stated := new(Statement)
 	err := readStrict(path, Format, stated)
 	if err == nil && ledgerPath == "" {
@@ -86,6 +86,12 @@ func Verify(path, ledgerPath string) (*Verification, error) {
 	if stated.UnitRule != "" {
 		v.Unchecked = append(v.Unchecked, "unit_rule")
 	}
+	if stated.UnitDeclared != "" {
+		v.Unchecked = append(v.Unchecked, "unit_declared")
+	}
+	if stated.Checks != nil {
+		v.Unchecked = append(v.Unchecked, "input_checks")
+	}
 	if stated.DeclaredSize != 0 {
 		v.Unchecked = append(v.Unchecked, "declared_size")
 	}
@@ -99,6 +105,11 @@ func Verify(path, ledgerPath string) (*Verification, error) {
 		return nil, err
 	}
 	if err := v.compareLater(then, now, id); err != nil {
+		return nil, err
+	}
+	after, _ := now.Run(id)
+	v.LaterEntries -= len(after.Published) - len(run.Published)
+	if err := v.compareList(filepath.Dir(path), stated.FileList, after.Published); err != nil {
 		return nil, err
 	}
 	if err := v.compareFiles(stated.Files); err != nil {
@@ -116,28 +127,40 @@ func (v *Verification) OfRun(id string) error {
 // conclude says whether every check holds.
 func (v *Verification) conclude() error {
 	v.Verified = !slices.ContainsFunc(v.Checks, func(c Check) bool { return !c.Holds })
-	if !v.Verified {
-		return fmt.Errorf("%w: %s does not say what the ledger %s says, or is not of the files beside it", ErrNotVerified, v.Statement, v.Ledger)
+	switch {
+	case v.Verified:
+		return nil
+	case v.Ledger == "":
+		return fmt.Errorf("%w: the files in %s are not those of its list", ErrNotVerified, v.Statement)
 	}
-	return nil
+	return fmt.Errorf("%w: %s does not say what the ledger %s says, or is not of the files beside it", ErrNotVerified, v.Statement, v.Ledger)
 }
 
 // maxStatementBytes bounds a privacy.json.
 const maxStatementBytes = 1 << 24
 
-// readStrict reads a statement's file into v. It refuses unknown and repeated keys.
+// readStrict reads a statement of this format into v.
 func readStrict(path string, format int, v any) error {
-	content, err := disk.ReadAtMost(path, maxStatementBytes)
+	content, err := readUnambiguous(path, v)
 	if err != nil {
 		return err
 	}
+	return jsonfile.DecodeFormat(path, content, format, v)
+}
+
+// readUnambiguous reads a statement's file into v. It refuses unknown and repeated keys.
+func readUnambiguous(path string, v any) ([]byte, error) {
+	content, err := disk.ReadAtMost(path, maxStatementBytes)
+	if err != nil {
+		return nil, err
+	}
 	if err := jsonfile.DecodeStrict(content, v); err != nil {
-		return fmt.Errorf("%s is not a privacy statement: %w", path, err)
+		return nil, fmt.Errorf("%s is not a privacy statement: %w", path, err)
 	}
 	if err := noKeyTwice(json.NewDecoder(bytes.NewReader(content))); err != nil {
-		return fmt.Errorf("%s is damaged or was edited: %w", path, err)
+		return nil, fmt.Errorf("%s is damaged or was edited: %w", path, err)
 	}
-	return jsonfile.DecodeFormat(path, content, format, v)
+	return content, nil
 }
 
 // noKeyTwice refuses a value with an object that has a key twice, in whatever case: Go takes
@@ -181,7 +204,8 @@ func findExport(statement string) (string, error) {
 			return "", err
 		}
 	}
-	return "", fmt.Errorf("there is no %s beside %s: give the exported ledger with --ledger ('dploda ledger export' makes one)", LedgerFile, statement)
+	return "", fmt.Errorf("there is no %s beside %s: give the exported ledger with --ledger ('dploda ledger export' makes one), "+
+		"or name the folder to check its files alone", LedgerFile, statement)
 }
 
 // maxLedgerBytes bounds an export: more than a million steps.
@@ -395,7 +419,7 @@ func domainFigures(f *Domain) string {
 // Text is the verification for people.
 func (v *Verification) Text() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s against %s\n", v.Statement, v.Ledger)
+	fmt.Fprintf(&b, "%s against %s\n", v.Statement, cmp.Or(v.Ledger, "its list of files, without a ledger"))
 	for _, c := range v.Checks {
 		verdict := "ok"
 		if !c.Holds {
@@ -415,8 +439,14 @@ func (v *Verification) Text() string {
 	if len(v.Unchecked) > 0 {
 		fmt.Fprintf(&b, "  not in a ledger, and not checked: %s\n", strings.Join(v.Unchecked, ", "))
 	}
-	b.WriteString("  not read: PRIVACY.md and report.html, which tell people the same; hold their figures against these\n")
-	if v.Verified {
+	if v.List == "" {
+		b.WriteString("  not read: PRIVACY.md and report.html, which tell people the same; hold their figures against these\n")
+	}
+	switch {
+	case !v.Verified:
+	case v.Ledger == "":
+		b.WriteString("the files are those of the list; to verify the list and the statement, give the exported ledger with --ledger\n")
+	default:
 		b.WriteString("verified: the statement says what the ledger says\n")
 	}
 	return terminal.Harmless(b.String())

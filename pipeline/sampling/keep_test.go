@@ -7,10 +7,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/dploda/dploda/internal/phase/parts"
 	"github.com/dploda/dploda/internal/system/disk"
+	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
@@ -38,6 +40,29 @@ func sameAsOneCall(t *testing.T, opts SampleOptions) {
 	opts.Out, opts.Shard, opts.Finish = t.TempDir(), nil, false
 	if mustSample(t, opts); !maps.Equal(got, contents(t, opts.Out)) {
 		t.Errorf("formats %v: the folder is not that of one call", opts.Formats)
+	}
+	hasItsList(t, opts.Out)
+}
+
+func hasItsList(t *testing.T, folder string) {
+	t.Helper()
+	if v, err := privacy.VerifyAny(folder, nil); err != nil {
+		t.Errorf("%+v, %v", v, err)
+	}
+}
+
+func TestAFolderThatGrowsListsNobodyElsesFile(t *testing.T) {
+	t.Parallel()
+	opts := tinyShare(t, asLoDA, true).options(t, 3)
+	opts.Formats = []string{FormatFolder}
+	mustSample(t, opts)
+	for _, name := range []string{"000000.png", "real.png"} {
+		must(t, os.WriteFile(filepath.Join(opts.Out, imagesFolder, "a", name), []byte("real"), 0o644))
+	}
+	opts.Images = new(4)
+	mustSample(t, opts)
+	if v, err := privacy.VerifyAny(opts.Out, nil); err == nil || !strings.Contains(v.Text(), "extra: images/a/real.png; changed: images/a/000000.png\n") {
+		t.Errorf("%+v, %v", v, err)
 	}
 }
 

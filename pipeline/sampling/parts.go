@@ -3,6 +3,7 @@ package sampling
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -12,6 +13,8 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/data/images"
+	"github.com/dploda/dploda/internal/format/jsonfile"
+	"github.com/dploda/dploda/internal/format/sums"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/phase/parts"
 	"github.com/dploda/dploda/internal/phase/sampler"
@@ -124,6 +127,7 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 	if err != nil {
 		return err
 	}
+	var list sums.List
 	err = out.Prepare(func(staging string) error {
 		names := f.archives(g)
 		for _, format := range f.Formats {
@@ -139,6 +143,9 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 		if err := cmp.Or(writeRegions(staging, f.layout(g), f.Sampled), f.writeCard(staging, g)); err != nil {
 			return err
 		}
+		if list, err = listStaged(f.path, staging); err != nil {
+			return err
+		}
 		return f.install(out, staging, g, obs)
 	})
 	if err != nil {
@@ -149,6 +156,14 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 	}
 	_ = os.Remove(filepath.Join(f.path, parts.PreviewFile)) // first, since one in a complete folder is somebody else's
 	f.Complete, f.Kept = true, 0
+	final, err := jsonfile.Encode(f.Sampled)
+	if err != nil {
+		return err
+	}
+	list[results.SampledFile] = sha256.Sum256(final) // saving it completes the folder, so the list comes first
+	if err := writeList(f.path, list); err != nil {
+		return err
+	}
 	if err := f.save(); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -199,8 +200,12 @@ func (m *member) draw(ctx context.Context, r *PoolReport, index int, opts Sample
 			opts.Counts[r.Classes[class]] = n
 		}
 	}
-	if len(opts.Counts) == 0 {
-		return nil
+	if len(opts.Counts) == 0 { // the combined statement still rests on this run's
+		if err := os.MkdirAll(opts.Out, 0o755); err != nil {
+			return err
+		}
+		_, err := m.handOnStatement(opts.Out)
+		return err
 	}
 	opts.Where = m.plan.KindConditions() // the counts stand for a condition on the class
 	for _, name := range slices.Sorted(maps.Keys(m.plan.Where)) {

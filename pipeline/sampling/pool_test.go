@@ -63,6 +63,7 @@ func TestAPoolWeighsRunsByTheirReleasedCounts(t *testing.T) {
 		if got := [][]int{r.Shares[0].Counts, r.Shares[1].Counts}; !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%+v: counts %v, want %v", c.opts, got, c.want)
 		}
+		hasItsList(t, r.Out)
 		// Each class's folder has just the images that the runs drew of that class.
 		for class, name := range r.Classes {
 			files, _ := filepath.Glob(filepath.Join(r.Out, imagesFolder, name, "*.png"))

@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/data/images"
 	"github.com/dploda/dploda/internal/data/regions"
+	"github.com/dploda/dploda/internal/format/sums"
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/pipeline/results"
@@ -140,6 +141,7 @@ func (r *PoolReport) join(ctx context.Context, members []*member, obs watch.Obse
 		}
 		return err
 	}
+	var list sums.List
 	err = out.Prepare(func(staging string) error {
 		for _, format := range s.Formats {
 			if format == FormatCOCO || format == FormatYOLO {
@@ -152,6 +154,9 @@ func (r *PoolReport) join(ctx context.Context, members []*member, obs watch.Obse
 		if err := writeRegions(staging, set.Layout, &s); err != nil {
 			return err
 		}
+		if list, err = listStaged(r.Out, staging); err != nil {
+			return err
+		}
 		whole := slices.DeleteFunc(slices.Clone(r.Files), func(name string) bool { return slices.Contains(folders, name) })
 		if err := out.Install(whole...); err != nil {
 			return err
@@ -159,7 +164,10 @@ func (r *PoolReport) join(ctx context.Context, members []*member, obs watch.Obse
 		if err := mergeFolders(staging, r.Out, watch.Quiet{}); err != nil {
 			return err
 		}
-		return r.writeCard(set, members, &s)
+		if err := r.writeCard(set, members, &s); err != nil {
+			return err
+		}
+		return r.completeList(list)
 	})
 	r.Files = append(r.Files, results.StatementTextFile)
 	return disk.ExplainFull(err)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/format/sums"
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
@@ -107,11 +109,16 @@ func (g *Grid) writeShare(files map[string][]byte) error {
 	if err := cmp.Or(os.MkdirAll(folder, 0o755), disk.RemovePartial(folder)); err != nil {
 		return rundir.Explain(folder, err)
 	}
+	list := sums.List{}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
+		list[name] = sha256.Sum256(files[name])
 		path := filepath.Join(folder, name)
 		if err := errors.Join(disk.Replace(path, files[name], 0o644), os.Chtimes(path, now, now)); err != nil {
 			return rundir.Explain(path, err)
 		}
+	}
+	if err := cmp.Or(list.Write(folder), os.Chtimes(filepath.Join(folder, sums.File), now, now)); err != nil {
+		return rundir.Explain(folder, err)
 	}
 	entries, err := os.ReadDir(folder)
 	for _, e := range entries {

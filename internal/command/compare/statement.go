@@ -91,6 +91,7 @@ func (g *Grid) statement(ctx context.Context, site Site) (*privacy.Comparison, [
 		return nil, nil, err
 	}
 	s.EarlierAdapters = append(s.EarlierAdapters, distinct(earlier, func(a string) string { return a })...)
+	s.ThreatModel = append(s.ThreatModel, privacy.BaseUnseen(s.EarlierAdapters))
 	s.Version = buildinfo.Version
 	return s, events, nil
 }

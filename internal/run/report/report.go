@@ -30,7 +30,9 @@ type Run struct {
 	ID       ledger.RunID
 	Ledger   ledger.View
 	TestMode bool
-	Checks   []string // as rundir.Identity has them
+	Identity rundir.Identity
+	// Recorded says that the ledger will record the hash of the list of files.
+	Recorded bool
 }
 
 // New holds what is known before anything is judged.
@@ -148,14 +150,17 @@ func (r *Run) WriteStatement(g *sampler.Generator, retaken []string) (*privacy.S
 		s.Base.Autoencoder = &privacy.StatementAutoencoder{SHA256: a.Hash, PublicData: a.TrainedOn()}
 	}
 	s.Settings = r.declaredPublic()
-	if r.Checks != nil {
-		s.Checks = privacy.NewChecks(r.Checks)
-	}
+	s.Checks = r.checks()
+	s.FileList = privacy.NewFileList(r.Recorded)
 	if r.Spec.Sites == nil {
 		s.DeclaredSize = r.Spec.Data.NominalSize
 	}
-	s.UnitRule = r.Spec.Data.UnitRule()
+	s.UnitRule, s.UnitDeclared = r.Spec.Data.UnitRule(), r.Spec.Data.Protects
 	s.EarlierAdapters = r.Base.Traits.PrivateRuns()
+	if g != nil {
+		s.Settings.Prompts = g.Adapter.Spec.Prompts
+		s.Describe("", privacy.BaseUnseen(s.EarlierAdapters))
+	}
 	if r.Spec.Partial() {
 		s.OfShare(r.Spec.DataShare)
 	}
@@ -184,6 +189,18 @@ func (r *Run) WriteStatement(g *sampler.Generator, retaken []string) (*privacy.S
 		return nil, err
 	}
 	return s, r.Folder.WriteFile(filepath.Join("share", "PRIVACY.md"), content)
+}
+
+// checks returns nil if none was enforced, or the run did not record which.
+func (r *Run) checks() *privacy.Checks {
+	if r.Identity.Checks == nil || r.Spec.Data.Drawn() {
+		return nil
+	}
+	c := privacy.NewChecks(r.Identity.Checks)
+	if r.Spec.Data.UnitSources() > 0 {
+		c.OwnersUnits()
+	}
+	return c
 }
 
 func (r *Run) declaredPublic() *privacy.Settings {

@@ -166,6 +166,7 @@ func TestPhasesLeaveOnlyWhatWasReleased(t *testing.T) {
 			if own.File != "" && (s.CheckFile(own.File, files[own.File]) != nil || s.CheckFile(own.File, nil) == nil) {
 				t.Errorf("the statement does not hold the hash of %s", own.File)
 			}
+			delete(files, "SHA256SUMS") // a function of the others
 			files["metrics.jsonl"] = fileOf(t, o.Out, "metrics.jsonl")
 			for name, content := range files { // the ledger's head names the real releases
 				files[name] = samplingTimes.ReplaceAll(bytes.ReplaceAll(content, []byte(s.LedgerHead), nil), nil)

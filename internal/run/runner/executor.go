@@ -16,18 +16,21 @@ import (
 // coordinator of a cluster (type replicated). The stages after prepareStage get only the parts that they need.
 type executor struct {
 	profile
-	intake    intake                    // for prepareStage
-	scheduler scheduler                 // for the workerPool
-	ledgerOf  func(*prepared) runLedger // for the private steps and the report
+	intake     intake                    // for prepareStage
+	scheduler  scheduler                 // for the workerPool
+	ledgerOf   func(*prepared) runLedger // for the private steps and the report
+	recorderOf func(*prepared) recorder  // for the report
 }
 
 func newExecutor(spec *config.RunSpec, opts RunOptions) executor {
 	if opts.Replica != nil {
 		r := &replicated{opts.Replica, spec}
-		return executor{r.profile(), r, r, func(p *prepared) runLedger { return replicatedLedger{r, p} }}
+		return executor{r.profile(), r, r, func(p *prepared) runLedger { return replicatedLedger{r, p} },
+			func(p *prepared) recorder { return replicatedLedger{r, p} }}
 	}
 	l := &local{spec, opts}
-	return executor{l.profile(), l, l, func(p *prepared) runLedger { return localLedger{p} }}
+	return executor{l.profile(), l, l, func(p *prepared) runLedger { return localLedger{p} },
+		func(p *prepared) recorder { return localLedger{p} }}
 }
 
 // profile holds the plain values in which the two executors differ.

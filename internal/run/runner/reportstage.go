@@ -19,8 +19,9 @@ import (
 // reportInputs are what the report tells of, besides the files in the run folder.
 type reportInputs struct {
 	id         ledger.RunID
-	checks     []string // the checks of the images that the run enforced
+	identity   *rundir.Identity
 	ledger     ledgerReader
+	recorder   recorder
 	dev        device.Device
 	samples    *samples // nil for a run that makes no images
 	evaluation evaluation
@@ -48,7 +49,12 @@ func writeReport(ctx context.Context, w workspace, d *dispatcher, in reportInput
 	if err != nil {
 		return nil, err
 	}
-	out := &report.Run{Plan: planOf(w, s), Folder: w.folder, ID: in.id, Ledger: view, TestMode: w.testMode, Checks: in.checks}
+	out := &report.Run{Plan: planOf(w, s), Folder: w.folder, ID: in.id, Ledger: view, TestMode: w.testMode, Identity: *in.identity}
+	if !w.testMode {
+		if out.Recorded, err = in.recorder.canRecord(ctx); err != nil {
+			return nil, err
+		}
+	}
 	rep := out.New(in.dev.Kind())
 	outcome := phase.Outcome{Test: in.public.test, Folder: w.folder, Device: in.dev}
 	if s != nil {
@@ -88,11 +94,7 @@ func writeReport(ctx context.Context, w workspace, d *dispatcher, in reportInput
 			return nil, err
 		}
 	}
-	replaced, err := w.folder.Undate()
-	if err == nil && !replaced {
-		w.obs.Note("share/ keeps birth times that tell the run's duration: hand out a copy (cp -r)")
-	}
-	return rep, err
+	return rep, handOut(ctx, w, out, in.recorder)
 }
 
 // writeCard makes share/ a diffusers pipeline, and writes the card that describes the pipeline and the synthetic

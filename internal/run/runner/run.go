@@ -192,7 +192,7 @@ func runStages(outer context.Context, s *session) (_ *results.Report, err error)
 	if err != nil {
 		return nil, err
 	}
-	in := reportInputs{id: p.runID(), checks: p.identity.Checks, ledger: account, dev: p.dev, samples: samples, public: public}
+	in := reportInputs{id: p.runID(), identity: p.identity, ledger: account, recorder: s.exec.recorderOf(p), dev: p.dev, samples: samples, public: public}
 	in.evaluation, err = evaluateStage(ctx, w, workers, samples, public, steps.score)
 	if errors.Is(err, ErrImagesNeeded) && !s.exec.unattended {
 		steps.close()

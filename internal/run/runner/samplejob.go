@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/format/jsonfile"
 	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/format/sums"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/parts"
@@ -98,6 +99,9 @@ func (j *ledSampleJob) lead(ctx context.Context) (err error) {
 		err = j.retrain(ctx)
 	} else {
 		_, err = sampling.Sample(ctx, opts, j.obs)
+	}
+	if err == nil {
+		err = sums.Extend(share, RetrainedReportFile, "devices-"+rundir.StageSample+".json")
 	}
 	if err == nil && planned > 0 && j.Sampled != nil {
 		err = j.Sampled(share, planned)

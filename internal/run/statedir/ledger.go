@@ -142,6 +142,16 @@ func CloseRun(state, id string) error {
 	return errors.Join(site.CloseRun(run), site.Close())
 }
 
+// RecordList adds the hash of a run's list of files to the ledger in a state folder, and returns the ledger's export.
+func RecordList(dir string, run ledger.RunID, list ledger.Hash) (export []byte, _ error) {
+	site, err := openSite(dir)
+	if err != nil {
+		return nil, err
+	}
+	err = site.Propose(func(prev ledger.Hash) ledger.Entry { return ledger.Publish{Run: run, Prev: prev, List: list} })
+	return site.Export(), errors.Join(err, site.Close())
+}
+
 // Dir is the site's state folder: the one given, or by default that of the
 // system.
 func Dir(given string) (string, error) {

@@ -1,0 +1,60 @@
+package privacy
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+
+	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/system/disk"
+)
+
+// VerifyAny verifies the statement of a run, of a comparison or of several runs, each against the ledger that it
+// names. path may also be the statement's folder: then, without a ledger, only the files are checked.
+func VerifyAny(path string, ledgers []string) (*Verification, error) {
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		folder := path
+		path = filepath.Join(folder, statementFile)
+		if _, err := findExport(path); len(ledgers) == 0 && (err != nil || !disk.Exists(path)) {
+			return verifyFiles(folder)
+		}
+	}
+	switch {
+	case isCombined(path):
+		return verifyCombined(path, ledgers)
+	case IsComparison(path):
+		return VerifyComparison(path, ledgerOf(path, ledgers))
+	}
+	return Verify(path, ledgerOf(path, ledgers))
+}
+
+const statementFile = "privacy.json"
+
+// ledgerOf returns the longest of the ledgers that lead through a statement's last entry. If none does, verifying with
+// the first says so.
+func ledgerOf(statement string, ledgers []string) (found string) {
+	var s Statement
+	peek(statement, &s)
+	longest := 0
+	for i, path := range ledgers {
+		events, _ := ReadLedger(path)
+		if i == 0 {
+			found = path
+		}
+		if len(events) > longest && hasEntry(events, s.LedgerEntries, s.LedgerHead) {
+			found, longest = path, len(events)
+		}
+	}
+	return found
+}
+
+// hasEntry reports whether a ledger's entry number n, from 1, has this hash.
+func hasEntry(events [][]byte, n int, hash string) bool {
+	return n >= 1 && n <= len(events) && ledger.HashOf(events[n-1]).String() == hash
+}
+
+// peek reads what it can of a statement. Whoever verifies it says what is wrong with it.
+func peek(path string, v any) {
+	content, _ := disk.ReadAtMost(path, maxStatementBytes)
+	_ = json.Unmarshal(content, v)
+}
