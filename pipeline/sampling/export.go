@@ -1,6 +1,7 @@
 package sampling
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -8,11 +9,13 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/format/sums"
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/denoiser"
 	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/pipeline/results"
 )
 
 // The formats of Export.
@@ -183,6 +186,11 @@ func newFolder(path string, write func(folder string) error) error {
 	defer os.RemoveAll(partial)
 	if err := write(partial); err != nil {
 		return err
+	}
+	if list := (sums.List{}); disk.Exists(partial, results.StatementFile) { // whose verification then covers the files
+		if err := cmp.Or(list.AddAll(partial), list.Write(partial)); err != nil {
+			return err
+		}
 	}
 	return disk.RenameFolder(partial, path)
 }

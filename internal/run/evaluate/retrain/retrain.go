@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/internal/data/images"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/format/sums"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/nn/classifier"
@@ -127,7 +128,10 @@ func (opts Options) save(trained *evaluate.Result, classes []string, testMode bo
 		return nil, err
 	}
 	r := &Result{filepath.Join(opts.Out, results.RetrainedFile), trained.Report, opts.Files.Run}
-	return r, disk.Write(r.File, file)
+	if err := disk.Write(r.File, file); err != nil || disk.Exists(opts.Out, results.PageFile) { // a run's own list is final
+		return r, err
+	}
+	return r, sums.Extend(opts.Out, results.RetrainedFile)
 }
 
 // readShared returns what a share/ says of its run: the classes, and the settings of the classifier.
