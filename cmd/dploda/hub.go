@@ -9,9 +9,21 @@ import (
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/network/hub"
+	"github.com/dploda/dploda/internal/nn/encoder"
+	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/internal/system/watch"
+	"github.com/dploda/dploda/model/autoencoder"
+	"github.com/dploda/dploda/model/pretrained"
 )
+
+// configChecks refuse a model of the hub before its weights are downloaded.
+var configChecks = map[string]func(folder string) error{
+	hub.Base.Kind:        pretrained.CheckConfigs,
+	hub.Autoencoder.Kind: func(folder string) error { _, err := autoencoder.LoadConfig(folder); return err },
+	hub.Transformer.Kind: vit.CheckConfig,
+	hub.Encoder.Kind:     encoder.CheckConfig,
+}
 
 // download replaces a model's name on the hub by its folder in the cache, and returns the name that
 // pins it. Any other source stays as it is. Only the commands that a person types call it, so
@@ -28,6 +40,7 @@ func (o output) download(cmd *cobra.Command, source *string, files hub.FileSet) 
 	if err != nil {
 		return "", err
 	}
+	client.Check = configChecks[files.Kind]
 	observer, end := newObserver(o.json)
 	defer end()
 	const megabyte = 1e6

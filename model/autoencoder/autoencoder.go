@@ -54,6 +54,23 @@ func (a *Autoencoder) TrainedOn() string {
 
 // Load reads an autoencoder's folder.
 func Load(folder string) (*Autoencoder, error) {
+	bare, err := LoadConfig(folder)
+	if err != nil {
+		return nil, err
+	}
+	tensors, metadata, err := diffusers.ReadWeights(folder)
+	if err != nil {
+		return nil, err
+	}
+	a, err := fromTensors(bare.Config, tensors, Origin{PublicData: metadata[publicDataKey], ConfigHash: metadata[configHashKey]})
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", filepath.Join(folder, diffusers.WeightsFile), err)
+	}
+	return a, nil
+}
+
+// LoadConfig is Load without the weights.
+func LoadConfig(folder string) (*Autoencoder, error) {
 	path := filepath.Join(folder, diffusers.ConfigFile)
 	content, err := diffusers.ReadConfig(path)
 	if err != nil {
@@ -63,15 +80,7 @@ func Load(folder string) (*Autoencoder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	tensors, metadata, err := diffusers.ReadWeights(folder)
-	if err != nil {
-		return nil, err
-	}
-	a, err := fromTensors(c, tensors, Origin{PublicData: metadata[publicDataKey], ConfigHash: metadata[configHashKey]})
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", filepath.Join(folder, diffusers.WeightsFile), err)
-	}
-	return a, nil
+	return &Autoencoder{Config: c}, nil
 }
 
 func fromTensors(c Config, tensors []safetensors.Tensor, o Origin) (a *Autoencoder, err error) {

@@ -246,11 +246,12 @@ func (c Config) channels() int {
 // MaxSide bounds the images of an autoencoder, in pixels.
 const MaxSide = 512
 
-// Latent is the shape of an image's latent, or says why such an image has none.
+// Latent is the shape of an image's latent, or says why such an image has none. An autoencoder for colour takes a grey
+// image as three equal channels, and gives their mean back.
 func (c Config) Latent(image device.Shape) (device.Shape, error) {
 	f := c.Factor()
 	switch {
-	case image.C != c.ImageChannels:
+	case image.C != c.ImageChannels && image.C != 1:
 		return device.Shape{}, fmt.Errorf("the autoencoder takes images of %d channels, not of %d", c.ImageChannels, image.C)
 	case min(image.H, image.W) < 1 || max(image.H, image.W) > MaxSide || image.H%f != 0 || image.W%f != 0:
 		return device.Shape{}, fmt.Errorf("the autoencoder takes images whose sides are multiples of %d and at most %d pixels, not %dx%d", f, MaxSide, image.H, image.W)

@@ -15,6 +15,7 @@ type Decoder struct {
 	*half
 	Unrounded bool // images have 16-bit values, as diffusion.Quantize makes them
 	config    Config
+	image     diffusion.Codec
 	codebook  []float32 // nil without one
 }
 
@@ -26,8 +27,9 @@ func (a *Autoencoder) Decoder(dev device.Device, threads int, image device.Shape
 	if err != nil {
 		return nil, err
 	}
-	h, err := a.newHalf(dev, threads, latent, end{latent.C, 1}, end{image.C, a.Config.Factor()}, graph.decode)
-	return &Decoder{half: h, config: a.Config, codebook: a.tensors[codebookName]}, err
+	h, err := a.newHalf(dev, threads, latent, end{latent.C, 1}, end{a.Config.ImageChannels, a.Config.Factor()}, graph.decode)
+	codec := diffusion.Codec{Image: image, Replicate: image.C != a.Config.ImageChannels}
+	return &Decoder{half: h, config: a.Config, image: codec, codebook: a.tensors[codebookName]}, err
 }
 
 // Decode implements diffusion.Decoder.
@@ -35,7 +37,7 @@ func (d *Decoder) Decode(ctx context.Context, latents [][]float32, out func(i in
 	pixels, numbers := make([]uint8, d.whole(d.out).Len()), true
 	err := d.decode(ctx, latents, func(i int, image []float32) {
 		if numbers = numbers && kernel.Clamp(image, 1); numbers {
-			pixels = diffusion.Quantize(pixels[:0], image, d.Unrounded)
+			pixels = diffusion.Quantize(pixels[:0], d.image.Reduce(image), d.Unrounded)
 			out(i, pixels)
 		}
 	})

@@ -32,7 +32,7 @@ func (a *Autoencoder) Encoder(dev device.Device, threads int, image device.Shape
 	if err != nil {
 		return nil, err
 	}
-	h, err := a.newHalf(dev, threads, latent, end{image.C, a.Config.Factor()}, end{latent.C, 1}, graph.encode)
+	h, err := a.newHalf(dev, threads, latent, end{a.Config.ImageChannels, a.Config.Factor()}, end{latent.C, 1}, graph.encode)
 	return &Encoder{half: h, Shape: latent, config: a.Config}, err
 }
 
@@ -46,7 +46,10 @@ func (e *Encoder) Encode(ctx context.Context, images Images, ids []int) ([][]flo
 	for first := 0; first < len(ids); first += e.lanes {
 		eg.Go(func() error {
 			return e.run(ctx, min(e.lanes, len(ids)-first), func(i int, dst []float32) {
-				e.config.levels(dst, images.Image(ids[first+i]))
+				image := images.Image(ids[first+i])
+				for channels := range slices.Chunk(dst, len(image)) {
+					e.config.levels(channels, image)
+				}
 			}, func(i int, z []float32) {
 				for k, v := range z {
 					z[k] = (v - shift) * scaling

@@ -33,6 +33,24 @@ type Base struct {
 // of attention's layers (query, key, value, proj_attn) are accepted, and names of a
 // network that was wrapped to be compiled or trained in parallel.
 func Load(folder string, parse Parser) (*Base, error) {
+	bare, err := LoadConfig(folder, parse)
+	if err != nil {
+		return nil, err
+	}
+	tensors, _, err := diffusers.ReadWeights(folder)
+	if err != nil {
+		return nil, err
+	}
+	base, err := FromTensors(bare.Config, tensors)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", diffusers.WeightsPath(folder), err)
+	}
+	base.Notes = bare.Notes
+	return base, nil
+}
+
+// LoadConfig is Load without the weights.
+func LoadConfig(folder string, parse Parser) (*Base, error) {
 	path := filepath.Join(folder, ConfigFile)
 	content, err := diffusers.ReadConfig(path)
 	if err != nil {
@@ -42,16 +60,7 @@ func Load(folder string, parse Parser) (*Base, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	tensors, _, err := diffusers.ReadWeights(folder)
-	if err != nil {
-		return nil, err
-	}
-	base, err := FromTensors(c, tensors)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", diffusers.WeightsPath(folder), err)
-	}
-	base.Notes = notes
-	return base, nil
+	return &Base{Config: c, Notes: notes}, nil
 }
 
 // FromTensors returns the base of a config and its tensors, in any order.

@@ -99,6 +99,8 @@ type Base struct {
 	Source string // as the config names it
 	// Assumed says that no file states what the network predicts, so that Traits has diffusers' defaults.
 	Assumed bool
+	// Doubt is why no new run may begin from a base of LoadStored; nil if one may.
+	Doubt error
 	// Autoencoder takes images to what the network works on, and back; nil: that is pixels.
 	Autoencoder *autoencoder.Autoencoder
 
@@ -108,24 +110,57 @@ type Base struct {
 	// Knowledge is a hash of the two files, "" without them.
 	Knowledge string
 
+	usual      []int // the shape at which diffusers draws, if config.json states another
 	thumbnails *Base // see ForThumbnails
 	shared     *Base // see loadShared
 }
 
-// Load reads a base by name ("builtin:demo") or folder. The weights of a text-to-image base must not be changed.
+// Load reads a base by name ("builtin:demo") or folder. It computes what diffusers does with that folder, or is refused.
+// The weights of a text-to-image base must not be changed.
 func Load(source string) (*Base, error) {
+	b, err := LoadStored(source)
+	if err != nil {
+		return nil, err
+	}
+	if b.Doubt != nil {
+		return nil, b.Doubt
+	}
+	return b.For(b.usual)
+}
+
+// LoadStored is Load for the base of a run that may have begun. That must stay as it was read then, even if it has a Doubt.
+func LoadStored(source string) (b *Base, _ error) {
 	files, place, err := baseFiles(source)
 	if err != nil {
 		return nil, err
 	}
 	if place.textFolder() != "" {
-		return loadShared(source, func() (*Base, error) { return load(source, files, place) })
+		b, err = loadShared(source, func() (*Base, error) { return load(source, files, place) })
+	} else {
+		b, err = load(source, files, place)
 	}
-	return load(source, files, place)
+	if err == nil && !IsBuiltin(source) {
+		b.Doubt = b.doubt(place)
+	}
+	return b, err
+}
+
+// CheckConfigs returns the error of Load that follows from a folder's configs. Its weights need not be there.
+func CheckConfigs(folder string) error {
+	files, place, err := baseFiles(folder)
+	if err != nil || place.traits { // which names the other parts by the hashes of their weights
+		return err
+	}
+	place.configsOnly = true
+	b, err := load(folder, files, place)
+	if err != nil {
+		return err
+	}
+	return b.doubt(place)
 }
 
 func load(source string, files fs.FS, place location) (*Base, error) {
-	network, err := loadNetwork(source, files, place.network)
+	network, err := loadNetwork(source, files, place)
 	if err != nil {
 		return nil, err
 	}
@@ -191,7 +226,11 @@ func Builtin() []string {
 
 // loadNetwork reads config and weights; a folder on disk through denoiser's own
 // reader, an embedded one from its bytes.
-func loadNetwork(source string, files fs.FS, label string) (*denoiser.Base, error) {
+func loadNetwork(source string, files fs.FS, place location) (*denoiser.Base, error) {
+	label := place.network
+	if place.configsOnly {
+		return denoiser.LoadConfig(label, ParseConfig)
+	}
 	if !IsBuiltin(source) {
 		return denoiser.Load(label, ParseConfig)
 	}

@@ -34,10 +34,7 @@ func findScheduler(network, pipeline string) (string, error) {
 // schedulersIn lists a folder's own scheduler_config.json, and those of its sub-folders that are
 // schedulers by their names or by the folder's model_index.json.
 func schedulersIn(folder string) []string {
-	var index map[string]json.RawMessage
-	if content, err := disk.ReadRegular(filepath.Join(folder, PipelineIndex), maxSchedulerBytes); err == nil {
-		_ = json.Unmarshal(content, &index) // coderOf reports a damaged index
-	}
+	index := indexOf(folder)
 	paths := []string{filepath.Join(folder, SchedulerFile)}
 	entries, _ := os.ReadDir(folder) // a folder above the base may be closed to this user
 	for _, e := range entries {
@@ -46,6 +43,24 @@ func schedulersIn(folder string) []string {
 		}
 	}
 	return slices.DeleteFunc(paths, func(path string) bool { return !disk.Exists(path) })
+}
+
+// indexOf returns the parts that a folder's model_index.json names, if it has one.
+func indexOf(folder string) (index map[string]json.RawMessage) {
+	if content, err := disk.ReadRegular(filepath.Join(folder, PipelineIndex), maxSchedulerBytes); err == nil {
+		_ = json.Unmarshal(content, &index) // coderOf reports a damaged index
+	}
+	return index
+}
+
+// namesScheduler reports whether a pipeline was saved with a scheduler.
+func namesScheduler(pipeline string) bool {
+	for _, part := range indexOf(pipeline) {
+		if pipeline != "" && strings.Contains(string(part), `Scheduler"`) {
+			return true
+		}
+	}
+	return false
 }
 
 // agree refuses schedulers that say different things of a network's training.

@@ -1,10 +1,13 @@
 package pretrained
 
 import (
+	"encoding/json"
 	"fmt"
 	"path/filepath"
+	"regexp"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/nn/diffusers"
 	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/denoiser"
 )
@@ -40,7 +43,11 @@ func (b *Base) loadAutoencoder(place location) error {
 		return fmt.Errorf("base %s works on an autoencoder's latents, and %s is missing: copy the base's whole folder",
 			b.Source, filepath.Join(place.network, AutoencoderFolder, denoiser.ConfigFile))
 	}
-	a, err := autoencoder.Load(place.coder)
+	read := autoencoder.Load
+	if place.configsOnly {
+		read = autoencoder.LoadConfig
+	}
+	a, err := read(place.coder)
 	if err != nil {
 		return fmt.Errorf("base %s works on the latents of an autoencoder that cannot be used: %w", b.Source, err)
 	}
@@ -53,6 +60,7 @@ func (b *Base) loadAutoencoder(place location) error {
 			if err := b.limitSize(f); err != nil {
 				return err
 			}
+			b.correctSize(place.network, a.Config)
 		}
 		b.Traits.Image = [3]int{a.Config.ImageChannels, f * b.Layout().Height, f * b.Layout().Width}
 	} else if a.Hash != named {
@@ -79,4 +87,22 @@ func (b *Base) limitSize(factor int) error {
 	b.Config = b.Config.Resized(height, width)
 	b.Notes = append(b.Notes, fmt.Sprintf("the base is for images of %dx%d pixels, and dploda draws at most %dx%d with it", factor*l.Height, factor*l.Width, factor*height, factor*width))
 	return b.Config.Validate()
+}
+
+// earlyVersion matches the releases of diffusers before 0.9, whose conversions of Stable Diffusion state half its size.
+var earlyVersion = regexp.MustCompile(`^0\.[0-8](\D|$)`)
+
+// correctSize notes the size that StableDiffusionPipeline gives such a network.
+func (b *Base) correctSize(network string, c autoencoder.Config) {
+	const latents = 64
+	var stated struct {
+		Version string `json:"_diffusers_version"`
+		Size    int    `json:"sample_size"`
+	}
+	content, _ := diffusers.ReadConfig(filepath.Join(network, denoiser.ConfigFile)) // it has just been read
+	if json.Unmarshal(content, &stated) == nil && earlyVersion.MatchString(stated.Version) && stated.Size < latents {
+		side := min(latents*c.Factor(), autoencoder.MaxSide)
+		b.usual = []int{c.ImageChannels, side, side}
+		b.Notes = append(b.Notes, fmt.Sprintf("the base is an early conversion whose sample_size is too small: it is for images of %dx%d pixels", side, side))
+	}
 }

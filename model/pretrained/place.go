@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/nn/diffusers"
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/model/denoiser"
 )
@@ -34,6 +36,8 @@ type location struct {
 	stated    bool   // a scheduler was found, even if it only repeats the defaults
 	inferred  bool   // only its nearness says that the scheduler is the network's
 	traits    bool   // there is a dploda.json
+
+	configsOnly bool // no weights are to be read
 }
 
 // locate finds the network, the scheduler and the autoencoder of a UNet2DModel folder, of one
@@ -42,16 +46,16 @@ type location struct {
 // says more of it.
 func locate(source string) (location, error) {
 	l := location{network: source}
-	if !disk.Exists(source, denoiser.ConfigFile) {
-		if !IsFolder(source) {
-			if err := refuseOtherPipeline(source); err != nil {
-				return location{}, err
-			}
-			_, err := os.Stat(filepath.Join(source, denoiser.ConfigFile))
-			return location{}, fmt.Errorf("base %s: %w; a base is a UNet2DModel folder with config.json and %s, a diffusers pipeline's folder with such a unet/, or one of %s",
-				source, err, denoiser.WeightsFile, strings.Join(Builtin(), ", "))
-		}
+	// Some pipelines have a config.json at their root, by which the hub counts their downloads.
+	switch own := disk.Exists(source, denoiser.ConfigFile); {
+	case !(own && hasWeights(source)) && disk.Exists(source, pipelineNetwork, denoiser.ConfigFile):
 		l.network = filepath.Join(source, pipelineNetwork)
+	case !own:
+		return location{}, refuseOther(source)
+	case !hasWeights(source):
+		if err := refuseOtherPipeline(source); err != nil && disk.Exists(source, "transformer") {
+			return location{}, err
+		}
 	}
 	l.coder = partOf(l.network, coders)
 	if l.traits = disk.Exists(l.network, traitsFile); l.traits {
@@ -75,6 +79,40 @@ func locate(source string) (location, error) {
 		l.scheduler = ""
 	}
 	return l, nil
+}
+
+func hasWeights(network string) bool {
+	return disk.Exists(safetensors.Locate(diffusers.WeightsPath(network)))
+}
+
+// refuseOther says what a source is that has no network in the form of diffusers.
+func refuseOther(source string) error {
+	if err := refuseOtherPipeline(source); err != nil {
+		return err
+	}
+	files := []string{source}
+	if entries, err := os.ReadDir(source); err == nil {
+		files = nil
+		for _, e := range entries {
+			files = append(files, filepath.Join(source, e.Name()))
+		}
+	}
+	for _, file := range files {
+		switch name := strings.ToLower(filepath.Base(file)); {
+		case !disk.Exists(file) || !slices.Contains([]string{".safetensors", ".ckpt"}, filepath.Ext(name)):
+		case strings.HasPrefix(name, "diffusion_pytorch_model") || strings.HasPrefix(name, "model."):
+			if file == source {
+				return fmt.Errorf("base %s is one file of a network: name the folder that has it and its %s", source, denoiser.ConfigFile)
+			}
+		case strings.Contains(name, "lora") || strings.HasPrefix(name, "adapter"):
+			return fmt.Errorf("base %s holds a LoRA without its network: load it into that one's pipeline; then %s", source, diffusers.FuseLoRA)
+		default:
+			return fmt.Errorf("base %s: %s is %s", source, filepath.Base(file), diffusers.SingleFile)
+		}
+	}
+	_, err := os.Stat(filepath.Join(source, denoiser.ConfigFile))
+	return fmt.Errorf("base %s: %w; a base is a UNet2DModel folder with config.json and %s, a diffusers pipeline's folder with such a unet/, or one of %s",
+		source, err, denoiser.WeightsFile, strings.Join(Builtin(), ", "))
 }
 
 // inUsualPlace reports whether the scheduler lies beside the network or in its pipeline's scheduler/.

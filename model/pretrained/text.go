@@ -34,12 +34,16 @@ func (b *Base) loadTextEncoder(place location) error {
 	}
 	folder := place.textFolder()
 	if folder == "" || b.Autoencoder == nil {
-		return fmt.Errorf("base %s is a text-to-image network, and its text_encoder/, tokenizer/ or vae/ is missing: name the whole pipeline's folder", b.Source)
+		return fmt.Errorf("base %s is a text-to-image network, and its text_encoder/, tokenizer/ or vae/ is missing: name the whole pipeline's folder, or copy all its parts beside the network's", b.Source)
 	}
 	if shift := b.Autoencoder.Config.Shift; shift != 0 {
 		return fmt.Errorf("base %s has an autoencoder whose shift_factor is %g, which Stable Diffusion's pipeline ignores: set it to null in vae/config.json if the network was trained without it", b.Source, shift)
 	}
-	e, err := cliptext.Load(folder)
+	read := cliptext.Load
+	if place.configsOnly {
+		read = cliptext.LoadConfig
+	}
+	e, err := read(folder)
 	if err != nil {
 		return fmt.Errorf("base %s has a text encoder that cannot be used: %w", b.Source, err)
 	}

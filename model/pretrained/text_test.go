@@ -3,6 +3,7 @@ package pretrained
 import (
 	"bytes"
 	"io/fs"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -21,10 +22,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// TestATextToImageBaseIsTheSameEverywhere: saved, fetched from the hub, and made of the files that a cluster stores.
-func TestATextToImageBaseIsTheSameEverywhere(t *testing.T) {
-	want, err := Load(prompted)
-	must(t, err)
+func promptedFiles(t *testing.T) map[string][]byte {
 	files := map[string][]byte{}
 	must(t, fs.WalkDir(os.DirFS(prompted), ".", func(name string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() {
@@ -32,7 +30,16 @@ func TestATextToImageBaseIsTheSameEverywhere(t *testing.T) {
 		}
 		return err
 	}))
-	client := hub.Client{Endpoint: hubtest.Start(t, files).URL, Cache: t.TempDir(), Timeout: 1 << 36}
+	return files
+}
+
+// TestATextToImageBaseIsTheSameEverywhere: saved, fetched from the hub, and made of the files that a cluster stores.
+func TestATextToImageBaseIsTheSameEverywhere(t *testing.T) {
+	want, err := Load(prompted)
+	must(t, err)
+	files := promptedFiles(t)
+	files["config.json"] = []byte("{}")
+	client := hub.Client{Endpoint: hubtest.Start(t, files).URL, Cache: t.TempDir(), Timeout: 1 << 36, Check: CheckConfigs}
 	fetched, err := client.Fetch(t.Context(), hub.Ref{Repo: hubtest.Repo, Revision: "main"}, hub.Base)
 	must(t, err)
 	source, err := Open(fetched.Folder, "run.yaml")
@@ -75,7 +82,7 @@ func TestATextToImageBaseTakesOtherSizes(t *testing.T) {
 	if must(t, err); view.Layout().Height != 6 || view.Codec().Latent.W != 10 {
 		t.Errorf("images of 12x20 have latents of %v", view.Codec().Latent)
 	}
-	for _, image := range [][]int{{3, 10, 8}, {1, 8, 8}, {4, 8, 8}} {
+	for _, image := range [][]int{{3, 10, 8}, {2, 8, 8}, {4, 8, 8}} {
 		if _, err := b.For(image); err == nil {
 			t.Errorf("%v is taken", image)
 		}
@@ -110,5 +117,62 @@ func TestATextToImageBaseForLargerImagesOpens(t *testing.T) {
 	again, err := Load(saved)
 	if must(t, err); again.Hash != b.Hash || !again.Autoencoder.Untiled {
 		t.Error("saved, it is another base")
+	}
+}
+
+func TestWhatIsRefusedIsNotDownloaded(t *testing.T) {
+	for _, c := range []struct{ file, from, to, want string }{
+		{"unet/config.json", `"addition_embed_type": null`, `"addition_embed_type": "text_time"`, "Stable Diffusion XL"},
+		{"unet/config.json", `"in_channels": 4`, `"in_channels": 9`, "in_channels is 9"},
+		{"unet/config.json", `"transformer_layers_per_block": 1`, `"transformer_layers_per_block": 64, "layers_per_block": 64`, "transformer blocks"},
+		{"vae/config.json", `"latent_channels": 4`, `"latent_channels": 16`, "do not belong together"},
+		{"text_encoder/config.json", `"clip_text_model"`, `"t5"`, "model_type"},
+		{"scheduler/scheduler_config.json", `"_diffusers_version"`, `"_class_name": "LCMScheduler", "_"`, "consistency"},
+		{"scheduler/scheduler_config.json", "", "", "scheduler_config.json is missing"},
+		{"vae/diffusion_pytorch_model.safetensors", "", "", "it has no vae/diffusion_pytorch_model.safetensors"},
+	} {
+		files := promptedFiles(t)
+		if files[c.file] = bytes.Replace(files[c.file], []byte(c.from), []byte(c.to), 1); c.to == "" {
+			delete(files, c.file)
+		}
+		h := hubtest.Start(t, files)
+		h.Large = func(http.ResponseWriter, *http.Request, []byte) { t.Errorf("%s: weights are downloaded", c.want) }
+		client := hub.Client{Endpoint: h.URL, Cache: t.TempDir(), Timeout: 1 << 36, Check: CheckConfigs}
+		if _, err := client.Fetch(t.Context(), hub.Ref{Repo: hubtest.Repo, Revision: "main"}, hub.Base); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%v, want %q", err, c.want)
+		}
+	}
+}
+
+func TestAStoredRunKeepsABaseThatNewOnesRefuse(t *testing.T) {
+	want, err := Load(prompted)
+	must(t, err)
+	for file, refusal := range map[string]string{
+		"unet/diffusion_pytorch_model.safetensors.index.json": "beside the shards",
+		"vae/diffusion_pytorch_model.safetensors.index.json":  "beside the shards",
+		"text_encoder/adapter_config.json":                    "LoRA",
+		"checkpoint-5/text_encoder/config.json":               "trained with",
+		"checkpoint-5/tokenizer/vocab.json":                   "trained with",
+	} {
+		folder := edited(t, "unet", "", "")
+		must(t, os.MkdirAll(filepath.Dir(filepath.Join(folder, file)), 0o755))
+		must(t, os.WriteFile(filepath.Join(folder, file), []byte("{}"), 0o644))
+		if strings.HasPrefix(file, "checkpoint") {
+			folder = filepath.Join(folder, "checkpoint-5")
+			must(t, os.CopyFS(filepath.Join(folder, "unet"), os.DirFS(prompted+"/unet")))
+		}
+		if _, err := Load(folder); err == nil || !strings.Contains(err.Error(), refusal) {
+			t.Errorf("%s: %v", file, err)
+		}
+		if b, err := LoadStored(folder); err != nil || b.Hash != want.Hash || b.Traits != want.Traits || b.Doubt == nil {
+			t.Errorf("%s: the stored base is another: %v", file, err)
+		}
+	}
+	early := edited(t, "unet", `"_diffusers_version": "0.`, `"_diffusers_version": "0.6.0.dev`)
+	stored, err := LoadStored(early)
+	must(t, err)
+	b, err := Load(early)
+	if must(t, err); b.Traits.Image != [3]int{3, 128, 128} || b.Hash != want.Hash || stored.Traits != want.Traits {
+		t.Errorf("an early conversion takes %v, and %v in a stored run", b.Traits.Image, stored.Traits.Image)
 	}
 }

@@ -66,7 +66,7 @@ func (b *Base) pixelsPerCell() int {
 
 func (b *Base) takesChannels(n int) bool {
 	if b.Autoencoder != nil {
-		return n == b.Traits.Image[0]
+		return n == 1 || n == b.Autoencoder.Config.ImageChannels
 	}
 	return n == 1 || n == b.Codec().Source().C
 }

@@ -29,6 +29,7 @@ type Config struct {
 
 	AttentionHeadDim  int  // channels of an attention head; 0 (null): one head over all channels
 	AddAttention      bool // attention in the middle block
+	NoMiddleBlock     bool // mid_block_type is null
 	NormNumGroups     int
 	AttnNormNumGroups int // groups of the middle block's attention; 0 (null): NormNumGroups, or no norm with ScaleShift
 	NormEps           float64
@@ -163,7 +164,7 @@ func (c Config) checkAttention() error {
 	levels := len(c.BlockOutChannels)
 	for i, n := range c.BlockOutChannels {
 		attends := c.DownBlockTypes[i] == attentionDown || c.UpBlockTypes[levels-1-i] == attentionUp ||
-			i == levels-1 && c.AddAttention
+			i == levels-1 && c.AddAttention && !c.NoMiddleBlock
 		if attends && n%c.AttentionHeadDim != 0 {
 			return fmt.Errorf("attention_head_dim is %d, which does not divide the %d channels of a level with attention", c.AttentionHeadDim, n)
 		}

@@ -47,10 +47,10 @@ func (c *Config) keys(notes *[]string) diffusers.Keys {
 		"downsample_type":         diffusers.Switch(&c.ResnetDownsample, "conv", "resnet"),
 		"upsample_type":           diffusers.Switch(&c.ResnetUpsample, "conv", "resnet"),
 		"resnet_time_scale_shift": diffusers.Switch(&c.ScaleShift, "default", "scale_shift"),
+		"mid_block_type":          diffusers.Switch(&c.NoMiddleBlock, "UNetMidBlock2D", nil),
 
 		"center_input_sample":    diffusers.Fixed(false),
 		"time_embedding_type":    diffusers.Fixed("positional"),
-		"mid_block_type":         diffusers.Fixed("UNetMidBlock2D"),
 		"mid_block_scale_factor": diffusers.Fixed(1.0),
 		"act_fn":                 diffusers.Fixed("silu", "swish"), // two names of one function
 		"class_embed_type":       diffusers.Fixed(nil),
@@ -71,7 +71,7 @@ func (c Config) MarshalJSON() ([]byte, error) {
 		"freq_shift":              c.FreqShift,
 		"flip_sin_to_cos":         c.FlipSinToCos,
 		"down_block_types":        c.DownBlockTypes,
-		"mid_block_type":          "UNetMidBlock2D",
+		"mid_block_type":          either(c.NoMiddleBlock, "UNetMidBlock2D", nil),
 		"up_block_types":          c.UpBlockTypes,
 		"block_out_channels":      c.BlockOutChannels,
 		"layers_per_block":        c.LayersPerBlock,
@@ -94,7 +94,7 @@ func (c Config) MarshalJSON() ([]byte, error) {
 }
 
 // either is the inverse of diffusers.Switch.
-func either(set bool, off, on string) string {
+func either(set bool, off, on any) any {
 	if set {
 		return on
 	}

@@ -161,7 +161,7 @@ func TestRefusals(t *testing.T) {
 		{"time_embedding_type", `"fourier"`, `time_embedding_type is "fourier"; dploda supports "positional"`},
 		{"resnet_time_scale_shift", `"spatial"`, `resnet_time_scale_shift is "spatial"; dploda supports "default" and "scale_shift"`},
 		{"class_embed_type", `"timestep"`, `class_embed_type is "timestep"; dploda supports null`},
-		{"mid_block_type", `null`, `mid_block_type is null; dploda supports "UNetMidBlock2D"`},
+		{"mid_block_type", `"MidBlock"`, `mid_block_type is "MidBlock"; dploda supports "UNetMidBlock2D" and null`},
 		{"mid_block_scale_factor", `0.5`, `mid_block_scale_factor is 0.5; dploda supports 1`},
 		{"center_input_sample", `true`, `center_input_sample is true; dploda supports false`},
 		{"downsample_padding", `2`, `downsample_padding is 2; dploda supports 0 to 1`},

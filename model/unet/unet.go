@@ -56,6 +56,9 @@ func (c Config) Forward(g *denoiser.Graph) device.Value {
 		}
 		u.Levels = append(u.Levels, level)
 	}
+	if c.NoMiddleBlock {
+		u.MiddleLacks = 2
+	}
 	if c.AddAttention {
 		if c.AttnNormNumGroups > 0 || c.ScaleShift {
 			attention.Groups = c.AttnNormNumGroups

@@ -16,11 +16,11 @@ import (
 // run's config names it, shipped, or near the adapter, as after all was moved together.
 func findBase(files SharedFiles, named, hash string) (*pretrained.Base, error) {
 	if files.Base != "" {
-		return pretrained.Load(files.Base)
+		return pretrained.LoadStored(files.Base)
 	}
 	var damaged error // what the config names, if it is there
 	if named != "" && (pretrained.IsBuiltin(named) || disk.Exists(named)) {
-		b, err := pretrained.Load(named)
+		b, err := pretrained.LoadStored(named)
 		if err == nil && b.Hash == hash {
 			return b, nil
 		}
@@ -36,7 +36,7 @@ func findBase(files SharedFiles, named, hash string) (*pretrained.Base, error) {
 		}
 	}
 	for folder := range basesNear(filepath.Dir(files.Adapter)) {
-		if b, err := pretrained.Load(folder); err == nil && b.Hash == hash {
+		if b, err := pretrained.LoadStored(folder); err == nil && b.Hash == hash {
 			return b, nil
 		}
 	}

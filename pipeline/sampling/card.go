@@ -113,7 +113,9 @@ given as many, and diffusers can only make new ones with low_cpu_mem_usage=False
 {{range $i, $name := .Classes}}    {{$i}}  {{printf "%q" $name}}{{with $.Run.Prompts}}, by the prompt {{printf "%q" (index . $i)}}{{end}}
 {{end}}{{range .Exports}}{{with .Card}}
 {{.}}
-{{end}}{{end}}{{with .WithoutRegions}}
+{{end}}{{end}}{{with .AboutLoRA}}
+{{.}}
+{{end}}{{with .WithoutRegions}}
 The run has learnt regions, but {{.}}.
 {{end}}{{end}}{{end}}
 

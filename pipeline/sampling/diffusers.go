@@ -3,6 +3,7 @@ package sampling
 import (
 	"cmp"
 	_ "embed"
+	"fmt"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -48,6 +49,9 @@ func AddPipeline(share string, g *sampler.Generator, recipe *results.Recipe) (no
 	}
 	if !m.regions().Empty() {
 		notes = append(notes, "The pipeline draws no masks or boxes: only `dploda sample` draws pairs.")
+	}
+	if note := m.AboutLoRA(); note != "" {
+		notes = append(notes, note)
 	}
 	return notes, savePipeline(share, b, m)
 }
@@ -164,6 +168,14 @@ func (m *sharedModel) adaptsSomeSteps() bool {
 	return !started && (m.TimeRange[0] > 0 || m.TimeRange[1] < m.base.Traits.Timesteps)
 }
 
+// AboutLoRA warns of a LoRA that other programs would apply at timesteps that it was not trained for.
+func (m *sharedModel) AboutLoRA() string {
+	if t := m.TimeRange; m.base.Text != nil && m.adapter.FitsPEFT() == nil && (t[0] > 0 || t[1] < m.base.Traits.Timesteps) {
+		return fmt.Sprintf("The LoRA was trained for timesteps %d to %d only. load_lora_weights applies it at all of them, and so draws other images than dploda.", t[0], t[1]-1)
+	}
+	return ""
+}
+
 // subtracts reports whether the pipeline must take merged adapters out again for such steps.
 func (m *sharedModel) subtracts() bool {
 	s := m.adapter.Spec
@@ -190,7 +202,7 @@ func pipelineIndex(b *pretrained.Base, run *sharedModel) map[string]any {
 	index["_class_name"] = []string{"pipeline", "DplodaPipeline"}
 	index["unshuffle"] = b.Traits.Unshuffle
 	index["no_label_row"] = b.Traits.NoLabelRow
-	if b.Codec().Replicate {
+	if a := b.Autoencoder; b.Codec().Replicate || a != nil && a.Config.ImageChannels != b.Traits.Image[0] {
 		index["grey"] = true
 	}
 	if a := b.Autoencoder; a != nil {

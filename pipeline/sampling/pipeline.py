@@ -112,7 +112,7 @@ class DplodaPipeline(DiffusionPipeline):
         no_label_row: bool = False,  # the class embedding's last row stands for "no label"
         guidance_scale: Union[int, float] = 1,  # 1: no guidance
         id2label: Optional[dict] = None,  # diffusers compares these types, and does not know "dict | None"
-        grey: bool = False,  # images are the mean of the network's three channels
+        grey: bool = False,  # images are the mean of the network's three channels, or of the autoencoder's
         adapter: Optional[dict] = None,  # ADAPTER lies beside this file: its scale, nonlinearity, time_range, and whether it is merged
         links: Optional[dict] = None,  # the settings of each further file
         chain: str = "",  # their names in order, with spaces between: diffusers takes a list for a component
@@ -240,7 +240,7 @@ class DplodaPipeline(DiffusionPipeline):
             latents = torch.cat([latents, surplus.to(latents)])
         job = SimpleNamespace(
             classes=rows, attributes=table.attributes, randn=randn, steps=num_inference_steps, scheduler=self.scheduler,
-            device=device, grey=self.config.grey, latent=self.vae is not None, condition=prototypes, denoise=None, targets=None,
+            device=device, grey=self.config.grey and self.vae is None, latent=self.vae is not None, condition=prototypes, denoise=None, targets=None,
             prepare=lambda starts: starts, finish=lambda images, _: images, refine=lambda _predict, _like, images: images,
             paint=lambda images: images, painted=None, scale=0.5 if unit_range else 1,
         )
@@ -285,12 +285,14 @@ class DplodaPipeline(DiffusionPipeline):
             for t in self.progress_bar(self.scheduler.timesteps):
                 x = self.scheduler.step(predict(self.scheduler.scale_model_input(x, t), t), t, x, **options).prev_sample
         x = F.pixel_shuffle(x, self.config.unshuffle)
-        if self.config.grey:
+        if job.grey:
             x = x.mean(1, keepdim=True)
         if unit_range:
             x = (2 * x - 1).clamp(min=-1)
         if self.vae is not None:
             x = self.vae.decode(x / self.vae.config.scaling_factor + (self.vae.config.get("shift_factor") or 0)).sample
+            if self.config.grey:
+                x = x.clamp(-1, 1).mean(1, keepdim=True)
         images = (job.paint(job.finish(x, refine))[:wanted] / 2 + 0.5).clamp(0, 1)
         images = images.cpu().permute(0, 2, 3, 1).float().numpy()
         if output_type == "pil":

@@ -174,6 +174,7 @@ var (
 var (
 	BadBase       = kind("the base cannot be loaded", "base")
 	GreyBase      = kind("the base is for grey images, so colours are lost", "base")
+	PoorPrompts   = kind("the classes' names become the prompts, and some are mere codes or too long: describe the images in the config key adapter.prompts")
 	TooLarge      = kind("the size is too large for the base, so the run will be slow and its images poor", "size")
 	LargerSize    = kind("there is time for sharper images, at a larger size", "size")
 	SeenCIFAR     = kind("the base is google/ddpm-cifar10-32, which was made from CIFAR-10: if your images are from there, name another", "base")

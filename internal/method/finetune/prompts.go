@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 
 	"github.com/dploda/dploda/internal/phase"
@@ -38,3 +39,26 @@ func prompts(r *phase.Run) ([]string, error) {
 	}
 	return all, nil
 }
+
+// meaningless matches a class's name that is a number or a code.
+var meaningless = regexp.MustCompile(`^(?i:class|label|category)?\PL*[a-zA-Z]?\PL*$`)
+
+// AboutPrompts warns of prompts that do not tell the network what their classes are.
+func AboutPrompts(r *phase.Run) (notes []string) {
+	all, _ := prompts(r) // newPhase reports the error
+	var codes []string
+	for i, prompt := range all {
+		if _, given := r.Spec.Adapter.Prompts[r.Classes[i]]; !given && meaningless.MatchString(prompt) {
+			codes = append(codes, prompt)
+		}
+		if n := r.Base.TextEncoder().Excess(prompt); n > 0 {
+			notes = append(notes, fmt.Sprintf("WARNING: the prompt of class %q is too long, and the network never sees its last tokens (%d): shorten it in adapter.prompts", r.Classes[i], n))
+		}
+	}
+	if len(codes) > 0 {
+		notes = append(notes, fmt.Sprintf("WARNING: class names such as %q become the prompts, and say nothing to the network: describe the images with adapter: {prompts: {%[1]q: a chest X-ray with pneumonia}}", codes[0]))
+	}
+	return notes
+}
+
+func (p *finetune) Forecast() phase.Forecast { return phase.Forecast{Notes: AboutPrompts(p.run)} }

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"slices"
@@ -30,6 +31,8 @@ type Client struct {
 	Retrying func(cause error, wait time.Duration)
 	// Progress, if set, is told how many bytes of a model's download have come.
 	Progress func(done, total int64)
+	// Check, if set, is given a folder that has all but the weights. Its error ends the download.
+	Check func(folder string) error
 
 	transport *http.Transport // of one Fetch
 }
@@ -64,13 +67,14 @@ func (c *Client) Fetch(ctx context.Context, ref Ref, set FileSet) (Model, error)
 			s = fetched
 		case ctx.Err() != nil:
 			return Model{}, ctx.Err()
+		case s.usable(set):
 		case !away:
 			return Model{}, disk.ExplainFull(fmt.Errorf("%s: %w", ref, err))
-		case !s.usable(set):
+		default:
 			return Model{}, fmt.Errorf("%s is not whole in the cache, and %w: elsewhere, run 'hf download %s --revision %s --local-dir FOLDER', bring that folder here and name it instead", ref, err, ref.Repo, ref.Revision)
 		}
 	}
-	weights := set.required[0][slices.IndexFunc(set.required[0], s.has)]
+	weights := set.weights[slices.IndexFunc(set.weights, s.has)]
 	sum, err := s.weightsHash(weights)
 	if err == nil && !strings.HasPrefix(sum, ref.SHA256) {
 		err = fmt.Errorf("%s: at commit %s, %s has the SHA-256 %s, not the one that is pinned", ref, s.commit, weights, sum)
@@ -96,20 +100,22 @@ func (c *Client) download(ctx context.Context, ref Ref, s snapshot, set FileSet)
 	if name := set.missing(listed); name != "" && listed("transformer/"+configFile) {
 		return s, errors.New("its network is a diffusion transformer (DiT), and dploda adapts U-Nets only")
 	} else if name != "" {
-		return s, fmt.Errorf("it has no %s: it is another type of model, or has pickled weights only, which are never read", name)
+		return s, fmt.Errorf("it has no %s: it is another type of model, a LoRA or a single-file checkpoint, or has pickled weights only, which are never read", name)
 	}
-	var present []string
+	var configs, weights []string
 	for _, name := range set.wanted(listed) {
-		if listed(name) {
-			present = append(present, name)
+		if listed(name) && strings.HasSuffix(name, ".safetensors") {
+			weights = append(weights, name)
+		} else if listed(name) {
+			configs = append(configs, name)
 		} else if err := write(s.path(".no_exist", commit, name), ""); err != nil {
 			return s, err
 		}
 	}
-	if err := c.store(ctx, ref.Repo, s, present); err != nil {
+	if err := c.store(ctx, ref.Repo, s, configs, nil); err != nil {
 		return s, err
 	}
-	shards, err := s.shards(present...)
+	shards, err := s.shards(configs...)
 	if err != nil {
 		return s, err
 	}
@@ -118,14 +124,19 @@ func (c *Client) download(ctx context.Context, ref Ref, s snapshot, set FileSet)
 			return s, fmt.Errorf("it lacks the shard %s, which its index lists", name)
 		}
 	}
-	if err := c.store(ctx, ref.Repo, s, shards); err != nil || ref.Revision == commit {
+	if weights = append(weights, shards...); c.Check != nil && !all(weights, s.has) {
+		if err := c.Check(s.file("")); err != nil {
+			return s, fmt.Errorf("its weights were not downloaded: %w", err)
+		}
+	}
+	if err := c.store(ctx, ref.Repo, s, weights, c.Progress); err != nil || ref.Revision == commit {
 		return s, err
 	}
 	return s, write(s.path("refs", ref.Revision), commit)
 }
 
 // store brings files into a snapshot. A blob that another commit has too is not downloaded again.
-func (c *Client) store(ctx context.Context, repo string, s snapshot, names []string) error {
+func (c *Client) store(ctx context.Context, repo string, s snapshot, names []string, progress func(done, total int64)) error {
 	var files []remoteFile
 	var done, total int64
 	for _, name := range slices.DeleteFunc(slices.Clone(names), s.has) {
@@ -138,8 +149,8 @@ func (c *Client) store(ctx context.Context, repo string, s snapshot, names []str
 	for _, f := range files {
 		if !matches(s.path("blobs", f.etag), f.etag) {
 			err := c.storeBlob(ctx, s.repoCache, f, func(n int64) {
-				if c.Progress != nil {
-					c.Progress(done+n, total)
+				if progress != nil {
+					progress(done+n, total)
 				}
 			})
 			if err != nil {
@@ -154,22 +165,45 @@ func (c *Client) store(ctx context.Context, repo string, s snapshot, names []str
 	return nil
 }
 
-// storeBlob gives a blob its name once its hash is right, so several processes need no lock.
+// storeBlob gives a blob its name once its hash is right. What has come of it stays for the next attempt.
 func (c *Client) storeBlob(ctx context.Context, cache repoCache, f remoteFile, progress func(int64)) error {
 	if err := os.MkdirAll(cache.path("blobs"), 0o777); err != nil {
 		return err
 	}
 	// The suffix is the one by which huggingface_hub knows an unfinished download.
-	partial, err := os.OpenFile(cache.path("blobs", f.etag+"."+rand.Text()[:8]+".incomplete"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
-	if err != nil {
+	blob := cache.path("blobs", f.etag)
+	path := blob + ".dploda.incomplete"
+	var partial io.WriteSeeker
+	var finish func() error
+	if lock, err := disk.TryLock(path, 0o666); err == nil {
+		partial, finish = lock, func() error { return cmp.Or(lock.Sync(), lock.Close()) }
+	} else { // another process is at it, or the file system has no locks
+		path = blob + "." + rand.Text()[:8] + ".incomplete"
+		own, err := os.Create(path)
+		if err != nil {
+			return err
+		}
+		defer os.Remove(path)
+		partial, finish = own, func() error { return cmp.Or(own.Sync(), own.Close()) }
+	}
+	kept, err := partial.Seek(0, io.SeekEnd)
+	if err == nil && kept < f.size {
+		err = c.get(ctx, f, partial, kept, progress)
+	}
+	if err := cmp.Or(err, finish()); err != nil {
 		return err
 	}
-	defer os.Remove(partial.Name())
-	if err := cmp.Or(c.get(ctx, f, partial, progress), partial.Sync(), partial.Close()); err != nil {
-		return err
+	if matches(path, f.etag) {
+		if err := disk.Rename(path, blob); err != nil && !matches(blob, f.etag) {
+			return err
+		}
+		return nil
 	}
-	if !matches(partial.Name(), f.etag) {
-		return fmt.Errorf("%s came with another hash than the hub names, and was not kept: try again, or check %s", f.name, endpointVariable)
+	if matches(blob, f.etag) { // another process has moved it
+		return nil
 	}
-	return disk.Rename(partial.Name(), cache.path("blobs", f.etag))
+	if os.Remove(path) == nil && kept > 0 { // what was kept may be damaged
+		return c.storeBlob(ctx, cache, f, progress)
+	}
+	return fmt.Errorf("%s came with another hash than the hub names, and was not kept: try again, or check %s", f.name, endpointVariable)
 }

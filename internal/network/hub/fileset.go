@@ -1,6 +1,7 @@
 package hub
 
 import (
+	"path"
 	"slices"
 
 	"github.com/dploda/dploda/internal/format/safetensors"
@@ -8,8 +9,9 @@ import (
 
 // FileSet says which files of a repository make a model.
 type FileSet struct {
-	// required are groups of which the model has one file each. The first holds its weights.
-	required [][]string
+	Kind string // the name of its variable
+	// weights are the files of which the model has one. Its config.json lies beside that.
+	weights []string
 	// decisive are files that a model may lack, but is another model without.
 	decisive []string
 	optional []string
@@ -33,7 +35,7 @@ var tokenizerFiles = []string{"added_tokens.json", "merges.txt", "special_tokens
 var (
 	// Base is a denoising network, alone or in a diffusers pipeline.
 	Base = FileSet{
-		required: [][]string{variants(weightsFile, "unet/"+weightsFile), {configFile, "unet/" + configFile}},
+		Kind: "Base", weights: variants(weightsFile, "unet/"+weightsFile),
 		decisive: []string{schedulerFile, "scheduler/" + schedulerFile, "unet/" + schedulerFile, "dploda.json", "unet/dploda.json"},
 		optional: []string{
 			"model_index.json", "encoder.safetensors", "public.safetensors", "unet/encoder.safetensors", "unet/public.safetensors",
@@ -42,37 +44,53 @@ var (
 		text:  true,
 	}
 	// Autoencoder is one of diffusers, in a repository of its own.
-	Autoencoder = FileSet{required: [][]string{variants(weightsFile), {configFile}}, optional: []string{"README.md"}}
+	Autoencoder = FileSet{Kind: "Autoencoder", weights: variants(weightsFile), optional: []string{"README.md"}}
 	// Transformer is a vision transformer of transformers, with the statistics of its pixels.
-	Transformer = FileSet{required: [][]string{variants("model.safetensors"), {configFile}}, decisive: []string{"preprocessor_config.json"}}
+	Transformer = FileSet{Kind: "Transformer", weights: variants("model.safetensors"), decisive: []string{"preprocessor_config.json"}}
 	// Encoder is a ResNet of timm. Its card names its licence.
-	Encoder = FileSet{required: [][]string{variants("model.safetensors"), {configFile}}, optional: []string{"README.md"}}
+	Encoder = FileSet{Kind: "Encoder", weights: variants("model.safetensors"), optional: []string{"README.md"}}
 )
 
-// variants lists the plain files first, and then the other forms of each.
+// variants lists full precision first. Of a single file and an index beside it, diffusers takes the index, and transformers the file.
 func variants(plain ...string) []string {
-	names := slices.Clone(plain)
+	var full, half []string
 	for _, name := range plain {
-		names = append(names, safetensors.Variants(name)[1:]...)
+		names := safetensors.Variants(name)
+		if path.Base(name) == weightsFile {
+			slices.Reverse(names[:2])
+		}
+		full, half = append(full, names[:2]...), append(half, names[2:]...)
 	}
-	return names
+	return append(full, half...)
 }
 
-// wanted are the files to look for: of a group none after the first that exists.
-func (set FileSet) wanted(exists func(string) bool) (files []string) {
-	groups := slices.Clone(set.required)
+// required are the groups of which the model has one file each.
+func (set FileSet) required(exists func(string) bool) [][]string {
+	network := path.Dir(set.weights[max(0, slices.IndexFunc(set.weights, exists))])
+	groups := [][]string{set.weights, {path.Join(network, configFile)}}
 	for _, part := range set.parts {
-		if groups = append(groups, []string{part + configFile}); exists(part + configFile) {
+		if exists(part + configFile) {
 			groups = append(groups, variants(part+weightsFile))
 		}
 	}
 	if set.text && exists(textConfigFile) {
-		groups = append(groups, []string{textConfigFile}, variants("text_encoder/model.safetensors"))
+		groups = append(groups, variants("text_encoder/model.safetensors"))
+	}
+	return groups
+}
+
+// wanted are the files to look for: of a group none after the first that exists.
+func (set FileSet) wanted(exists func(string) bool) (files []string) {
+	for _, part := range set.parts {
+		files = append(files, part+configFile)
+	}
+	if set.text && exists(textConfigFile) {
+		files = append(files, textConfigFile)
 		for _, name := range tokenizerFiles {
 			files = append(files, "tokenizer/"+name)
 		}
 	}
-	for _, group := range groups {
+	for _, group := range set.required(exists) {
 		if i := slices.IndexFunc(group, exists); i >= 0 {
 			group = group[:i+1]
 		}
@@ -83,9 +101,9 @@ func (set FileSet) wanted(exists func(string) bool) (files []string) {
 
 // missing is a required file that does not exist; "" if none.
 func (set FileSet) missing(exists func(string) bool) string {
-	for _, group := range set.required {
+	for _, group := range set.required(exists) {
 		if !slices.ContainsFunc(group, exists) {
-			return group[0]
+			return group[slices.IndexFunc(group, func(name string) bool { return !safetensors.IsIndex(name) })]
 		}
 	}
 	return ""

@@ -74,7 +74,7 @@ func TestAModelIsDownloadedOnceIntoTheHubsLayout(t *testing.T) {
 	if link, _ := os.Readlink(filepath.Join(m.Folder, "unet", configFile)); link != "../../../blobs/ce013625030ba8dba906f756967f9e9ca394464a" {
 		t.Errorf("the link is %q", link)
 	}
-	if main, _ := os.ReadFile(filepath.Join(repo, "refs", "main")); string(main) != hubtest.Commit || done != total || total != int64(len(weights))+10 {
+	if main, _ := os.ReadFile(filepath.Join(repo, "refs", "main")); string(main) != hubtest.Commit || done != total || total != int64(len(weights)) {
 		t.Errorf("main is %q, progress %d of %d", main, done, total)
 	}
 	if name, _ := Name(m.Folder); name != Prefix+hubtest.Repo+"@"+hubtest.Commit {
@@ -143,7 +143,7 @@ func TestFailuresLeaveNoWeights(t *testing.T) {
 		_, err := fetch(t, c, "")
 		refused(t, err, want)
 		for _, name := range filesIn(t, c.Cache) {
-			if !strings.Contains(name, ".no_exist") {
+			if !strings.Contains(name, ".no_exist") && strings.HasSuffix(name, weightsFile) || strings.HasSuffix(name, fmt.Sprintf("%x", sha256.Sum256(weights))) {
 				t.Errorf("%s: %s is left", want, name)
 			}
 		}
@@ -218,10 +218,10 @@ func TestVariantsAndShards(t *testing.T) {
 	h.Files["unet/1.safetensors"] = []byte("one")
 	_, err = fetch(t, c, "")
 	refused(t, err, "lacks the shard unet/2.safetensors")
-	h.Files["unet/2.safetensors"] = []byte("two")
+	h.Files["unet/2.safetensors"], h.Files["unet/"+weightsFile], h.Files[configFile] = []byte("two"), []byte("stale"), []byte("{}")
 	m, err = fetch(t, c, "")
 	must(t, err)
-	if got := filesIn(t, m.Folder); slices.Contains(got, half) || !slices.Contains(got, "unet/2.safetensors") {
+	if got := filesIn(t, m.Folder); slices.Contains(got, half) || slices.Contains(got, "unet/"+weightsFile) || slices.Contains(got, configFile) || !slices.Contains(got, "unet/2.safetensors") {
 		t.Errorf("it has %q", got)
 	}
 

@@ -79,9 +79,8 @@ func (c *Client) stat(ctx context.Context, repo, commit, name string) (remoteFil
 	return f, err
 }
 
-// get downloads a file, and resumes where a connection was cut.
-func (c *Client) get(ctx context.Context, f remoteFile, to io.Writer, progress func(int64)) error {
-	var done int64
+// get downloads a file but for the bytes that are done, and resumes where a connection was cut.
+func (c *Client) get(ctx context.Context, f remoteFile, to io.Writer, done int64, progress func(int64)) error {
 	read := func(r *http.Response, body io.Reader) (err error) {
 		if r.StatusCode != http.StatusPartialContent { // the server has ignored the range
 			_, err = io.CopyN(io.Discard, body, done)

@@ -74,6 +74,29 @@ func TestACutDownloadResumes(t *testing.T) {
 	}
 }
 
+func TestTheNextFetchResumes(t *testing.T) {
+	for _, damaged := range []bool{false, true} {
+		h, c := pipelineHub(t)
+		h.Large = func(w http.ResponseWriter, _ *http.Request, content []byte) {
+			if damaged {
+				content = bytes.ToUpper(content)
+			}
+			w.Write(content[:1000])
+		}
+		_, err := fetch(t, c, "")
+		refused(t, err, "unexpected EOF")
+		ranges := make(chan string, 3)
+		h.Large = func(w http.ResponseWriter, r *http.Request, content []byte) {
+			ranges <- r.Header.Get("Range")
+			http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(content))
+		}
+		_, err = fetch(t, c, "")
+		if must(t, err); <-ranges != "bytes=1000-" || damaged != (len(ranges) == 1) {
+			t.Errorf("damaged %v: it did not ask for the rest alone, or not for all after that", damaged)
+		}
+	}
+}
+
 func TestAServerMayIgnoreRanges(t *testing.T) {
 	h, c := pipelineHub(t)
 	c.Retries = 1

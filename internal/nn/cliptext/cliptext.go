@@ -10,7 +10,9 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -47,6 +49,23 @@ type Encoder struct {
 
 // Load reads the encoder and the tokenizer of a pipeline's folder.
 func Load(folder string) (*Encoder, error) {
+	e, err := LoadConfig(folder)
+	if err != nil {
+		return nil, err
+	}
+	if err := e.loadWeights(filepath.Join(folder, WeightsPath)); err != nil {
+		return nil, err
+	}
+	var texts []byte
+	for _, name := range slices.Sorted(maps.Keys(e.texts)) {
+		texts = fmt.Appendf(texts, "%s %x\n", name, sha256.Sum256(e.texts[name]))
+	}
+	e.Hash, err = diffusers.Hash(texts, e.tensors)
+	return e, err
+}
+
+// LoadConfig is Load without the weights.
+func LoadConfig(folder string) (*Encoder, error) {
 	e := &Encoder{texts: map[string][]byte{}, embedded: map[string][]float32{}}
 	for _, name := range append([]string{ConfigPath}, TokenizerFiles...) {
 		content, err := disk.ReadRegular(filepath.Join(folder, name), maxText)
@@ -63,20 +82,23 @@ func Load(folder string) (*Encoder, error) {
 	if e.tokenizer, err = newTokenizer(e.texts, e.config); err != nil {
 		return nil, fmt.Errorf("%s: %w", folder, err)
 	}
-	if err := e.loadWeights(filepath.Join(folder, WeightsPath)); err != nil {
-		return nil, err
+	return e, nil
+}
+
+var layerNumber = regexp.MustCompile(`\bencoder\.layers\.(\d+)\.`)
+
+// uses leaves out the tensors that CLIPTextModel ignores: the numbers 0 to 76 that earlier releases of transformers saved,
+// a projection, and the last layers where the config has fewer ("clip skip").
+func (c config) uses(name string) bool {
+	if m := layerNumber.FindStringSubmatch(name); m != nil {
+		layer, _ := strconv.Atoi(m[1]) // too large a number gives the largest
+		return layer < c.Layers
 	}
-	var texts []byte
-	for _, name := range slices.Sorted(maps.Keys(e.texts)) {
-		texts = fmt.Appendf(texts, "%s %x\n", name, sha256.Sum256(e.texts[name]))
-	}
-	e.Hash, err = diffusers.Hash(texts, e.tensors)
-	return e, err
+	return !strings.HasSuffix(name, "position_ids") && !strings.HasSuffix(name, "text_projection.weight")
 }
 
 func (e *Encoder) loadWeights(path string) (err error) {
-	// Earlier releases of transformers saved the numbers 0 to 76 with the weights.
-	e.tensors, _, err = safetensors.ReadWeights(path, func(name string) bool { return !strings.HasSuffix(name, "position_ids") })
+	e.tensors, _, err = safetensors.ReadWeights(path, e.config.uses)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w; dploda reads safetensors only, so save a .bin checkpoint again with safe_serialization=True", err)
 	} else if err != nil {
@@ -119,6 +141,11 @@ func (e *Encoder) Parameters() (n int) {
 
 // Tokens returns the ids that the encoder sees of a prompt.
 func (e *Encoder) Tokens(prompt string) []int { return e.tokenizer.encode(prompt) }
+
+// Excess is the number of tokens at a prompt's end that the encoder does not see.
+func (e *Encoder) Excess(prompt string) int {
+	return max(0, len(e.tokenizer.split(prompt))+2-e.tokenizer.length)
+}
 
 // Embed returns the last hidden state of each prompt, as [prompt][token][width]. Each is computed once, and always
 // on the processor in float32, so that all machines of a run have the same bits.

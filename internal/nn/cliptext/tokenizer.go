@@ -24,6 +24,7 @@ const (
 // tokenizer is the library's byte-level BPE, set up as transformers' CLIPTokenizer is.
 type tokenizer struct {
 	words           *hftokenizer.Tokenizer
+	added           map[string]int // ids by their texts
 	begin, end, pad int
 	length          int
 }
@@ -79,6 +80,12 @@ func newTokenizer(files map[string][]byte, c config) (*tokenizer, error) {
 		return nil, fmt.Errorf("its tokenizer has ids outside the %d rows of its text encoder: they do not belong together", c.Vocabulary)
 	}
 	t := &tokenizer{begin: ids[string(s.Begin)], end: ids[string(s.End)], pad: ids[string(s.Pad)], length: c.Positions}
+	t.added = map[string]int{}
+	for _, added := range whole.AddedTokens {
+		if !added.Normalized || added.Content == strings.ToLower(added.Content) { // diffusers looks others up in small letters, in vain
+			t.added[added.Content] = added.ID
+		}
+	}
 	if s.Length >= 2 && s.Length < float64(c.Positions) {
 		t.length = int(s.Length)
 	}
@@ -128,9 +135,30 @@ func readTokenizer(files map[string][]byte) (s settings, whole hftokenizer.Token
 	return s, whole, err
 }
 
+// split returns all of a prompt's tokens. Textual inversion stores a word of several vectors as WORD, WORD_1 and so on,
+// and diffusers' maybe_convert_prompt puts them all in the word's place.
+func (t *tokenizer) split(prompt string) []int {
+	ids := t.words.Encode(prompt)
+	for _, word := range slices.Sorted(maps.Keys(t.added)) {
+		if !slices.Contains(ids, t.added[word]) {
+			continue
+		}
+		all := word
+		for i := 1; ; i++ {
+			next := fmt.Sprintf("%s_%d", word, i)
+			if _, ok := t.added[next]; !ok {
+				break
+			}
+			all += " " + next
+		}
+		prompt = strings.ReplaceAll(prompt, word, all)
+	}
+	return t.words.Encode(prompt)
+}
+
 // encode pads or cuts a prompt to the length, as Stable Diffusion's pipeline does.
 func (t *tokenizer) encode(prompt string) []int {
-	words := t.words.Encode(prompt)
+	words := t.split(prompt)
 	ids := slices.Concat([]int{t.begin}, words[:min(len(words), t.length-2)], []int{t.end})
 	return append(ids, slices.Repeat([]int{t.pad}, t.length-len(ids))...)
 }

@@ -195,8 +195,16 @@ func Within(key string, least, most int, values ...int) error {
 	return nil
 }
 
-// Switch reads one of two names, as false and true.
-func Switch(dst *bool, off, on string) Reader {
+// OneOf reads one of the values that Fixed would accept, as its index.
+func OneOf(dst *int, allowed ...any) Reader {
+	return func(value json.RawMessage) error {
+		*dst = max(0, slices.IndexFunc(allowed, func(a any) bool { return Fixed(a)(value) == nil }))
+		return Fixed(allowed...)(value)
+	}
+}
+
+// Switch reads one of two values, as false and true.
+func Switch(dst *bool, off, on any) Reader {
 	return func(value json.RawMessage) error {
 		*dst = Fixed(on)(value) == nil
 		return Fixed(off, on)(value)

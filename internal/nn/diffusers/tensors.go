@@ -1,6 +1,8 @@
 package diffusers
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -25,7 +27,7 @@ func Match(params []device.Param, tensors []safetensors.Tensor) (map[string][]fl
 	for _, p := range params {
 		t, ok := given[p.Name]
 		if !ok {
-			return nil, fmt.Errorf("tensor %q of dimensions %v is missing; config and weights do not belong together", p.Name, p.Dims)
+			return nil, cmp.Or(otherForm(tensors), fmt.Errorf("tensor %q of dimensions %v is missing; config and weights do not belong together", p.Name, p.Dims))
 		}
 		if !fits(t.Dims, p) || len(t.Data) != p.Len() {
 			return nil, fmt.Errorf("tensor %q has dimensions %v where the config asks for %v", t.Name, t.Dims, p.Dims)
@@ -38,10 +40,29 @@ func Match(params []device.Param, tensors []safetensors.Tensor) (map[string][]fl
 	}
 	for _, t := range tensors {
 		if _, extra := given[strings.TrimPrefix(modernName(t.Name), prefix)]; extra {
-			return nil, fmt.Errorf("tensor %q has no place in the network of the config", t.Name)
+			return nil, cmp.Or(otherForm(tensors), fmt.Errorf("tensor %q has no place in the network of the config", t.Name))
 		}
 	}
 	return values, nil
+}
+
+// What to tell of weights in two other forms.
+const (
+	SingleFile = "a single-file checkpoint, which has no configs: load it by StableDiffusionPipeline.from_single_file, and name the folder that its save_pretrained writes"
+	FuseLoRA   = "call the pipeline's fuse_lora(), unless that is done, and its unload_lora_weights(), and save it again"
+)
+
+// otherForm says why tensors do not fit their config, if their names show it.
+func otherForm(tensors []safetensors.Tensor) error {
+	for _, t := range tensors {
+		switch {
+		case strings.Contains(t.Name, ".base_layer.") || strings.Contains(t.Name, "lora"):
+			return fmt.Errorf("it holds the layers of a LoRA, such as %q, and does not say whether they are fused: %s", t.Name, FuseLoRA)
+		case strings.HasPrefix(t.Name, "model.diffusion_model.input_blocks."):
+			return errors.New("it is " + SingleFile)
+		}
+	}
+	return nil
 }
 
 // outerPrefix returns what stands before the name of the network's first parameter, as "unet." does in

@@ -86,6 +86,15 @@ func Load(folder string, side int) (*Network, error) {
 	return n, nil
 }
 
+// CheckConfig returns the error of Load that follows from a folder's config.
+func CheckConfig(folder string) error {
+	content, err := disk.ReadRegular(filepath.Join(folder, configFile), maxSmall)
+	if err == nil {
+		_, err = parseConfig(content)
+	}
+	return err
+}
+
 func parseConfig(content []byte) (*Network, error) {
 	var c hubConfig
 	if err := json.Unmarshal(content, &c); err != nil {

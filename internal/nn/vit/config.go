@@ -52,6 +52,12 @@ func defaultConfig() config {
 	}
 }
 
+// CheckConfig returns the error of Load that follows from a folder's configs.
+func CheckConfig(folder string) error {
+	_, err := readConfig(folder)
+	return err
+}
+
 func readConfig(folder string) (config, error) {
 	c := defaultConfig()
 	path := filepath.Join(folder, ConfigFile)

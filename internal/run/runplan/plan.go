@@ -71,7 +71,7 @@ func LoadFinished(spec *config.RunSpec, source string) (*Plan, error) {
 
 // LoadBase loads a run's base from where it lies, at the run's shape.
 func LoadBase(spec *config.RunSpec, source string) (*pretrained.Base, error) {
-	base, err := pretrained.Load(source)
+	base, err := pretrained.LoadStored(source)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ type UNet struct {
 	OutChannels int
 	Levels      []Level   // from the finest
 	Middle      Attention // between the two residual blocks of the coarsest level; nil: nothing
+	MiddleLacks int       // so many of those two, from the last; distilled networks lack both
 	Groups      int       // of the group norms
 	Eps         float64
 	ScaleShift  bool // see Residual
@@ -92,6 +93,12 @@ func (p pass) down(x device.Value) (y device.Value, skips []device.Value) {
 
 func (p pass) middle(x device.Value) device.Value {
 	n := p.g.B.Shape(x).C
+	switch p.MiddleLacks {
+	case 2:
+		return x
+	case 1:
+		return p.layer("mid_block", 0, x, n, nil)
+	}
 	return p.layer("mid_block", 1, p.layer("mid_block", 0, x, n, p.Middle), n, nil)
 }
 

@@ -29,6 +29,7 @@ type Config struct {
 	CosinesFirst            bool
 	FreqShift               int
 	TimeWidth               int // 0: four times the first level's channels
+	MiddleLacks             int // the place of mid_block_type in middles
 
 	prompts, tokens int // the shape of the table of embedded prompts, which config.json does not have
 }
@@ -39,9 +40,15 @@ const (
 	plainUp, attendingUp     = "UpBlock2D", "CrossAttnUpBlock2D"
 )
 
+// middles are the values of mid_block_type, by the number of residual blocks that they lack.
+var middles = []any{"UNetMidBlock2DCrossAttn", "UNetMidBlock2D", nil}
+
+// maxTransformers bounds the transformer blocks of a network, whose layout alone takes memory. Stable Diffusion has 16.
+const maxTransformers = 1024
+
 // fixed are the keys of which dploda supports one value, diffusers' default. Stable Diffusion XL has other ones.
 var fixed = map[string]any{
-	"center_input_sample": false, "mid_block_type": "UNetMidBlock2DCrossAttn", "mid_block_scale_factor": 1.0, "act_fn": "silu",
+	"center_input_sample": false, "mid_block_scale_factor": 1.0, "act_fn": "silu",
 	"only_cross_attention": false, "mid_block_only_cross_attention": nil, "dual_cross_attention": false, "cross_attention_norm": nil,
 	"attention_type": "default", "num_attention_heads": nil, "reverse_transformer_layers_per_block": nil,
 	"encoder_hid_dim": nil, "encoder_hid_dim_type": nil, "addition_embed_type": nil, "addition_time_embed_dim": nil,
@@ -92,6 +99,7 @@ func (c *Config) keys(notes *[]string) diffusers.Keys {
 		"flip_sin_to_cos":               diffusers.Into(&c.CosinesFirst, flag),
 		"freq_shift":                    diffusers.Into(&c.FreqShift, whole),
 		"time_embedding_dim":            diffusers.OrNull(&c.TimeWidth),
+		"mid_block_type":                diffusers.OneOf(&c.MiddleLacks, middles...),
 		"dropout":                       diffusers.Dropout(notes),
 		"upcast_attention":              diffusers.Fixed(false, true, nil), // concerns float16
 		"addition_embed_type_num_heads": diffusers.OrNull(new(int)),        // unused without addition_embed_type
@@ -115,7 +123,7 @@ func eachLevel(dst *[]int) diffusers.Reader {
 
 // MarshalJSON writes the keys that are not fixed, sorted.
 func (c Config) MarshalJSON() ([]byte, error) {
-	return json.Marshal(map[string]any{
+	keys := map[string]any{
 		"_class_name":                  Class,
 		"sample_size":                  diffusers.Sides(c.Height, c.Width),
 		"in_channels":                  c.InChannels,
@@ -134,7 +142,11 @@ func (c Config) MarshalJSON() ([]byte, error) {
 		"flip_sin_to_cos":              c.CosinesFirst,
 		"freq_shift":                   c.FreqShift,
 		"time_embedding_dim":           diffusers.Nullable(c.TimeWidth),
-	})
+	}
+	if c.MiddleLacks > 0 {
+		keys["mid_block_type"] = middles[c.MiddleLacks]
+	}
+	return json.Marshal(keys)
 }
 
 // Validate implements denoiser.Config.
@@ -178,6 +190,7 @@ func (c Config) Validate() error {
 }
 
 func (c Config) checkLevels() error {
+	transformers := 0
 	for i, n := range c.Channels {
 		last := len(c.Channels) - 1
 		switch down, up := c.Down[i], c.Up[last-i]; {
@@ -187,9 +200,14 @@ func (c Config) checkLevels() error {
 			return fmt.Errorf("up_block_types holds %.80q; dploda supports %q and %q", up, plainUp, attendingUp)
 		case n%c.Groups != 0:
 			return fmt.Errorf("norm_num_groups is %d, which does not divide the %d channels of a level in block_out_channels", c.Groups, n)
-		case n%c.Heads[i] != 0 && (down == attendingDown || up == attendingUp || i == last):
+		case n%c.Heads[i] != 0 && (down == attendingDown || up == attendingUp || i == last && c.MiddleLacks == 0):
 			return fmt.Errorf("attention_head_dim is %d, which does not divide the %d channels of a level with attention", c.Heads[i], n)
+		case down == attendingDown || up == attendingUp:
+			transformers += (2*c.Layers[i] + 1) * c.Depths[i]
 		}
+	}
+	if transformers > maxTransformers {
+		return fmt.Errorf("layers_per_block and transformer_layers_per_block make %d transformer blocks; dploda supports %d", transformers, maxTransformers)
 	}
 	return nil
 }

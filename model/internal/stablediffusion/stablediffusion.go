@@ -26,7 +26,7 @@ func (c Config) Forward(g *denoiser.Graph) device.Value {
 	g.B.BorrowWeights()
 	u := blocks.UNet{
 		Sample: device.Shape{C: c.InChannels, H: c.Height, W: c.Width}, OutChannels: c.OutChannels,
-		Groups: c.Groups, Eps: c.Eps, DownsamplePadding: c.DownsamplePadding,
+		Groups: c.Groups, Eps: c.Eps, DownsamplePadding: c.DownsamplePadding, MiddleLacks: c.MiddleLacks,
 	}
 	prompt := g.Prompt(c.prompts, c.tokens, c.PromptWidth)
 	for i, channels := range c.Channels {

@@ -15,6 +15,7 @@ from typing import Any
 import diffusers
 import pytest
 import torch
+from dploda import monai_base
 from dploda.monai_base import save_monai_base
 from peft import PeftModel
 from safetensors.torch import load_file
@@ -24,6 +25,7 @@ from torch.nn import functional as F
 vars(torch.jit).setdefault("interface", lambda kind: kind)
 from monai.networks import nets, schedulers  # noqa: E402
 
+vars(monai_base)["query"] = lambda *_: None  # the sources have no program; the test itself loads what is saved
 torch.set_num_threads(1)
 torch.manual_seed(1)
 diffusers.logging.set_verbosity_error()

@@ -1,11 +1,15 @@
 """Writes a base's folder from networks of MONAI, so that the dploda program never opens a pickle."""
 
 import json
+import operator
 import os
+import shutil
 from pathlib import Path
 from typing import Any
 
 import numpy as np
+
+from dploda.program import Error, query
 
 
 def save_monai_base(
@@ -20,7 +24,7 @@ def save_monai_base(
         image_range: (0, 1) or (-1, 1), to which their intensities were scaled.
         autoencoder, scale_factor: the AutoencoderKL of a latent model, and the factor of its LatentDiffusionInferer.
 
-    Raises ValueError for what dploda cannot compute, before anything is written.
+    Raises ValueError for what dploda cannot compute, and then leaves no file.
     """
     from monai.networks.nets import AutoencoderKL, DiffusionModelUNet
     from safetensors.torch import save_file
@@ -29,8 +33,8 @@ def save_monai_base(
         raise ValueError(f"image_range must be (0, 1) or (-1, 1), not {image_range}")
     if (autoencoder is None) != (scale_factor is None):
         raise ValueError("give autoencoder and scale_factor together; the factor is 1 if the latents were not scaled")
-    unit_range = image_range[0] == 0
-    sides = [size, size] if isinstance(size, int) else list(size)
+    unit_range = bool(image_range[0] == 0)
+    sides = [operator.index(side) for side in np.broadcast_to(size, 2)]
     networks = {}
     if scale_factor is not None:
         autoencoder = unwrap(autoencoder, AutoencoderKL)
@@ -48,13 +52,23 @@ def save_monai_base(
     base = Path(folder)
     if base.exists() and any(base.iterdir()):
         raise FileExistsError(f"{base} is not empty: name a new folder")
-    for name, (network, _) in networks.items():
-        (base / name).mkdir(parents=True)
-        tensors = {key: tensor.cpu().float().contiguous() for key, tensor in network.state_dict().items()}
-        save_file(tensors, base / name / "diffusion_pytorch_model.safetensors", {"format": "pt"})
-    for name, content in files.items():  # the index comes last: a folder that has one is whole
-        (base / name).parent.mkdir(exist_ok=True)
-        (base / name).write_text(json.dumps(content, indent=2) + "\n", encoding="utf-8")
+    existed = base.exists()
+    try:
+        for name, (network, _) in networks.items():
+            (base / name).mkdir(parents=True)
+            tensors = {key: tensor.cpu().float().contiguous() for key, tensor in network.state_dict().items()}
+            save_file(tensors, base / name / "diffusion_pytorch_model.safetensors", {"format": "pt"})
+        for name, content in files.items():  # the index comes last: a folder that has one is whole
+            (base / name).parent.mkdir(exist_ok=True)
+            (base / name).write_text(json.dumps(content, indent=2, default=lambda value: value.tolist()) + "\n", encoding="utf-8")
+        query("inspect", base.absolute())
+    except BaseException as error:
+        (base / "model_index.json").unlink(missing_ok=True)
+        for part in [base / name for name in [*networks, "scheduler"]] if existed else [base]:
+            shutil.rmtree(part, ignore_errors=True)
+        if isinstance(error, Error):
+            raise ValueError(str(error)) from None
+        raise
     return base
 
 

@@ -17,11 +17,11 @@ const (
 	leastLead = 2
 )
 
-// CheckAssumed refuses a base whose files do not say how it was trained, if it denoises test patterns
-// clearly better as another type of network than the assumed one. It reads no private image.
+// CheckAssumed refuses a base that has a Doubt. It also refuses one whose files do not say how it was trained, if it
+// denoises test patterns clearly better as another type of network than the assumed one. It reads no private image.
 func CheckAssumed(ctx context.Context, base *pretrained.Base, dev device.Device, threads int) error {
-	if !base.Assumed {
-		return nil
+	if base.Doubt != nil || !base.Assumed {
+		return base.Doubt
 	}
 	images := patterns(base.Codec().Source(), 8)
 	assumed, err := Measure(ctx, base, images, dev, threads)

@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/method/finetune"
 	"github.com/dploda/dploda/model/pretrained"
 )
 
@@ -41,7 +42,7 @@ func (d *draft) fitImages() error {
 		return err
 	}
 	d.box = box
-	if image := [3]int{c, canvas[0], canvas[1]}; image != own {
+	if image := [3]int{c, canvas[0], canvas[1]}; image != own || d.base.Text != nil { // whose config.json may state a wrong size
 		d.image = image[:]
 	}
 	if side := max(own[1], own[2]); d.enlarges() && 2*max(canvas[0], canvas[1]) >= 3*side {
@@ -53,6 +54,9 @@ func (d *draft) fitImages() error {
 		}
 	}
 	d.notes = slices.Concat(d.notes, d.aboutSizes(box, canvas))
+	for _, note := range finetune.AboutPrompts(d.run()) {
+		d.notes = append(d.notes, problem.PoorPrompts.New(note))
+	}
 	d.base, err = d.base.ForThumbnails(d.image, d.thumbnail)
 	return err
 }
@@ -65,11 +69,11 @@ func (d *draft) chooseSize() (box, canvas [2]int, _ error) {
 	}
 	own, multiple := d.base.Traits.Image, d.base.SideMultiple()
 	canvas = [2]int{own[1], own[2]}
+	least, most := 2*multiple, maxSize
+	if d.base.Text != nil {
+		least, most = multiple, maxResize
+	}
 	if d.Size != 0 {
-		least, most := 2*multiple, maxSize
-		if d.base.Text != nil {
-			least, most = multiple, maxResize
-		}
 		if canvas = [2]int{d.Size, d.Size}; d.Size < least || d.Size > most || d.Size%multiple != 0 {
 			return box, canvas, terminal.Public(fmt.Errorf("--size must be a multiple of %d from %d to %d for base %s, not %d", multiple, least, most, d.base.Source, d.Size))
 		}
@@ -84,9 +88,9 @@ func (d *draft) chooseSize() (box, canvas [2]int, _ error) {
 			d.transform.KeepProportions, d.transform.MaxStretch = true, maxStretch
 		}
 	}
-	if d.base.Resizable() { // no more padding than the network needs
+	if d.base.Resizable() || d.base.Text != nil { // no more padding than the network needs
 		for i, side := range box {
-			canvas[i] = max((side+multiple-1)/multiple, 2) * multiple
+			canvas[i] = max((side+multiple-1)/multiple*multiple, least)
 		}
 	}
 	if box != canvas {
@@ -146,12 +150,13 @@ func (d *draft) chooseTones() {
 
 func (d *draft) chooseChannels() int {
 	colour := func(t dataset.Traits) bool { return t.Colour }
+	_, _, hasUnits := d.transform.Window.Values() // which only grey files can state
 	switch {
 	case d.Channels == dataset.RGB:
 		return 3
 	case d.Channels == dataset.Grey:
 		return 1
-	case d.base.Codec().Source().C == 1 || !d.base.Resizable():
+	case d.base.Codec().Source().C == 1 || !d.base.Resizable() && !(d.base.Text != nil && hasUnits):
 		c := d.base.Traits.Image[0]
 		if c == 1 && tally(d.units, colour)[true] > 0 {
 			d.notes = append(d.notes, problem.GreyBase.Errorf("the base %s is for grey images, so colours are lost; %s keeps them", d.base.Source, pretrained.General))
