@@ -108,9 +108,23 @@ func (m *Meter) epsilon(c composition) float64 {
 	}
 	var worst float64
 	for _, d := range m.directions {
-		worst = math.Max(worst, m.along(d, c))
+		epsilon := m.along(d, c)
+		if d == adding && math.IsInf(epsilon, 1) {
+			epsilon = c.addingBound(m.delta)
+		}
+		worst = math.Max(worst, epsilon)
 	}
 	return worst
+}
+
+// addingBound bounds ε in the direction adding, where a step's loss is at most -log(1-q). With little noise nearly all
+// mass lies at that limit, and so ε in the top cell of any lattice, where none finds it. There the bound is tight.
+func (c composition) addingBound(delta float64) float64 {
+	epsilon := gaussianEpsilon(math.Sqrt(c.mu2)*(1+0x1p-50), delta)
+	for i, k := range c.mechanisms {
+		epsilon -= float64(c.counts[i]) * math.Log1p(-k.q)
+	}
+	return epsilon * (1 + inflation)
 }
 
 // along returns ε in one direction.
