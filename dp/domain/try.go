@@ -21,6 +21,9 @@ func Try(trial *ledger.Machine, e ledger.Entry) error {
 // TryAdmit tries on a copy of a ledger whether its domain allows a run, and returns a with
 // the numbers that the domain asks for. Nothing else is to be tried on the copy after a refusal.
 func TryAdmit(trial *ledger.Machine, a ledger.Admit) (ledger.Admit, error) {
+	if err := checkRoom(trial, a.Phases); err != nil {
+		return a, err
+	}
 	a, err := Fill(a, trial.View())
 	if err != nil {
 		return a, fmt.Errorf("the run's privacy cost cannot be computed: %w", err)
