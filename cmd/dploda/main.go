@@ -48,6 +48,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// A second signal ends the program at once: no moment is a wrong one.
 	context.AfterFunc(ctx, stop)
+	onHangUp(stop)
 	if err := safeguard.Process(); err != nil {
 		fmt.Fprintln(os.Stderr, "dploda: warning:", err)
 	}
@@ -70,7 +71,7 @@ func execute(ctx context.Context, args []string) int {
 	if err == nil {
 		return exitOK
 	}
-	if errors.Is(err, errStopped) {
+	if errors.Is(err, errStopped) || errors.Is(err, syscall.EPIPE) && outputClosed() {
 		return exitStopped
 	}
 	writeFailure(err)
