@@ -60,11 +60,18 @@ func Complete(sections []Section, get func(Ref) ([]Section, error)) (whole []Sec
 	return whole, nil
 }
 
+// Own returns the sections that do not need a base.
+func Own(sections []Section) []Section {
+	return slices.DeleteFunc(slices.Clone(sections), func(s Section) bool {
+		return s.Name == baseSection || strings.HasSuffix(s.Name, continuedSuffix)
+	})
+}
+
 // ReadWhole is ReadFile that completes a file from its base in the same folder.
 func ReadWhole(path string) ([]Section, error) {
 	sections, err := ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	return Complete(sections, (&Store{dir: filepath.Dir(path)}).Get)
+	return Complete(sections, StoreAt(filepath.Dir(path)).Get)
 }

@@ -68,6 +68,9 @@ func OpenStore(dir string) (*Store, error) {
 	return &Store{dir: dir}, nil
 }
 
+// StoreAt is OpenStore for a reader: it changes nothing on the disk.
+func StoreAt(dir string) *Store { return &Store{dir: dir} }
+
 // InjectFaults makes f decide, before each "create", "write", "sync", "rename"
 // and "sync directory", whether the operation fails and how many bytes a write
 // may still write (negative: all). It is for tests.

@@ -281,7 +281,7 @@ func (mig *migration) copyRun(r ledger.RunView) error {
 				return err
 			}
 			for _, ref := range refs {
-				if _, err := checkpoint.ReadWhole(store.Path(ref)); err != nil {
+				if _, err := checkpoint.ReadFile(store.Path(ref)); err != nil {
 					continue // damaged: nobody can use it
 				}
 				name := path.Join(where, filepath.Base(store.Path(ref)))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -84,22 +85,50 @@ func sizeOf(sections []checkpoint.Section) (size int) {
 	return size
 }
 
-// checkpoint reads a checkpoint, and fetches it from other replicas if this one lacks it.
-func (f *phaseFiles) checkpoint(ctx context.Context, ref checkpoint.Ref) (c Checkpoint, err error) {
+// checkpoint reads a checkpoint, and fetches it from other replicas if this one lacks it. events are the ledger's.
+func (f *phaseFiles) checkpoint(ctx context.Context, ref checkpoint.Ref, events [][]byte) (c Checkpoint, err error) {
 	get := func(ref checkpoint.Ref) ([]checkpoint.Section, error) {
 		return f.get(ctx, f.checkpoints, f.checkpointsPath, ref)
 	}
 	sections, err := get(ref)
-	if err == nil {
-		sections, err = checkpoint.Complete(sections, get)
-	}
 	if err != nil {
 		return c, err
 	}
-	if c, err = ParseCheckpoint(sections); err != nil {
+	if c, err = completeCheckpoint(sections, get, events); err != nil {
 		err = fmt.Errorf("%s: %w", f.checkpoints.Path(ref), err)
 	}
 	return c, err
+}
+
+// ReadCheckpoint reads a checkpoint's file in a state folder. events are that folder's ledger, or nil if it is lost.
+func ReadCheckpoint(path string, events [][]byte) (Checkpoint, error) {
+	sections, err := checkpoint.ReadFile(path)
+	if err != nil {
+		return Checkpoint{}, err
+	}
+	return completeCheckpoint(sections, checkpoint.StoreAt(filepath.Dir(path)).Get, events)
+}
+
+// completeCheckpoint parses a file that may continue a base. If that base is lost, the file still has the whole learner,
+// and events have its ledger. Only its copy of the training curve is lost.
+func completeCheckpoint(sections []checkpoint.Section, get func(checkpoint.Ref) ([]checkpoint.Section, error), events [][]byte) (Checkpoint, error) {
+	whole, lost := checkpoint.Complete(sections, get)
+	if lost == nil {
+		return ParseCheckpoint(whole)
+	}
+	if at, ok := positionIn(sections); ok && at.Entries > 0 && at.Entries <= len(events) {
+		own := append(checkpoint.Own(sections), checkpoint.Section{Name: eventsSection, Data: ledger.Export(events[:at.Entries])})
+		if c, err := ParseCheckpoint(own); err == nil {
+			return c, nil
+		}
+	}
+	return Checkpoint{}, lost
+}
+
+func positionIn(sections []checkpoint.Section) (at Position, ok bool) {
+	b, err := checkpoint.Find(sections, positionSection)
+	ok = err == nil && jsonfile.DecodeStrict(b, &at) == nil
+	return at, ok
 }
 
 // summary is what retain must know of a checkpoint, so that it reads no large file.
@@ -110,8 +139,7 @@ type summary struct {
 
 // summarize remembers a private checkpoint whose bytes are known to have its hash.
 func (f *phaseFiles) summarize(ref checkpoint.Ref, sections []checkpoint.Section) {
-	var at Position
-	if b, err := checkpoint.Find(sections, positionSection); err == nil && jsonfile.DecodeStrict(b, &at) == nil {
+	if at, ok := positionIn(sections); ok {
 		base, _ := checkpoint.BaseOf(sections)
 		f.summaries[ref] = summary{at.Commits, base}
 	}

@@ -59,6 +59,7 @@ func TestCheckpointsDoNotRepeatTheLedger(t *testing.T) {
 	}
 }
 
+// A run goes on without any one checkpoint, and with the newest alone.
 func TestNoSingleFileSpoilsContinuedCheckpoints(t *testing.T) {
 	t.Parallel()
 	x := newTrial(t, seed(4), 40, 3)
@@ -69,15 +70,17 @@ func TestNoSingleFileSpoilsContinuedCheckpoints(t *testing.T) {
 		t.Fatalf("%d of %d checkpoints continue another", continued, len(paths))
 	}
 	want := aloneState(t, seed(4), 40)
-	for i := range paths {
+	for _, lost := range [][]int{{0}, {1}, {2}, {3}, {0, 1, 2}} {
 		y := copyOf(x)
 		own, _ := wholeCheckpoints(t, y.dir)
-		if err := os.Truncate(own[i], 100); err != nil {
-			t.Fatal(err)
+		for _, i := range lost {
+			if err := os.Truncate(own[i], 100); err != nil {
+				t.Fatal(err)
+			}
 		}
 		y.fleet = survivingFleet(newFleet())
 		if y.mustRun(); y.state() != want {
-			t.Errorf("without checkpoint %d the run ends in another state", i)
+			t.Errorf("without the checkpoints %d the run ends in another state", lost)
 		}
 	}
 }

@@ -107,14 +107,7 @@ func (c *Coordinator) enterLeading(ctx context.Context, term uint64) error {
 // before anything is added to it.
 func (c *Coordinator) checkFiles() error {
 	view := c.ledger.fsm.view()
-	known := map[string]bool{}
-	for _, raw := range c.ledger.fsm.events() {
-		if e, _ := ledger.Decode(raw); e != nil {
-			if charge, ok := e.(ledger.Charge); ok && charge.Run == c.run {
-				known[charge.Charge.String()] = true
-			}
-		}
-	}
+	known := chargeIDs(c.run, c.ledger.fsm.events())
 	if _, admitted := view.Run(c.run); !admitted {
 		if c.opt.Resume || disk.Exists(runFolder(c.opt.StateDir, c.run)) {
 			return c.unknownRun()

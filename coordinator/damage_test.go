@@ -211,6 +211,41 @@ func TestDamagedCheckpoints(t *testing.T) {
 	}
 }
 
+// A sum after the newest checkpoint is damaged. The error names it, and the closed run has the steps before it.
+func TestAClosedRunEndsBeforeALostSum(t *testing.T) {
+	t.Parallel()
+	x := newTrial(t, seed(4), 9, 3)
+	x.every = 4
+	stopAfter(x, "after commit", 8)
+	commits := newCommitIndex(x.id.ID, "finetune").update(x.events())
+	lost, _ := filepath.Glob(filepath.Join(x.dir, "runs", "*", "finetune", "sums", commits[5].Charge.String()+".*"))
+	obstacles := func() error {
+		return errors.Join(Obstacles(x.dir, x.events(), x.view(), map[string]int{"prototypes-0": 1, "finetune": 4})...)
+	}
+	if err := errors.Join(obstacles(), os.Truncate(lost[0], 10)); err != nil {
+		t.Fatal(err)
+	}
+	x.refused("a cut sum", lost[0])
+	if err := obstacles(); err == nil || !strings.Contains(err.Error(), lost[0]) || !strings.Contains(err.Error(), "ledger close") {
+		t.Errorf("the obstacles are %v", err)
+	}
+	store, err := OpenStore(x.dir, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = store.Propose(func(prev ledger.Hash) ledger.Entry { return ledger.Close{Run: x.id.ID, Prev: prev} })
+	if err := errors.Join(err, store.Close()); err != nil {
+		t.Fatal(err)
+	}
+	x.mustRun()
+	if state, _ := x.learners[1].MarshalState(); hasherOf(state, commits[4].NewState) == nil {
+		t.Error("the learner does not have the state after five steps")
+	}
+	if note := x.observed[len(x.observed)-1].Note; !strings.Contains(note, "5 of the 7 steps") {
+		t.Errorf("the last note is %q", note)
+	}
+}
+
 // A learner that replays to another state than the ledger's is stopped.
 func TestChangedLearnerIsDetected(t *testing.T) {
 	t.Parallel()

@@ -85,7 +85,7 @@ func (s *Store) gatherCarried(ctx context.Context, r ledger.RunView) error {
 		commits := newCommitIndex(run, p.Mechanism.Phase).update(s.ledger.fsm.events())
 		from := len(commits)
 		for _, ref := range refs {
-			c, err := files.checkpoint(ctx, ref)
+			c, err := files.checkpoint(ctx, ref, s.ledger.fsm.events())
 			if err != nil {
 				return err
 			}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/dploda/dploda/checkpoint"
@@ -30,6 +31,8 @@ type privatePhase struct {
 	known   bool            // State and Applied describe what the learner holds
 	ahead   ledger.ChargeID // the charge of the last sum applied, until its Commit shows in the ledger
 	mark    core.Mark       // of the checkpoint that the learner was rebuilt from
+	// truncated says that the learner of a closed run stays before the ledger's state, since a sum is lost.
+	truncated bool
 
 	inStep      bool      // a follower could apply the last sum that was pushed to it
 	behindSince time.Time // when it first saw a Commit beyond that sum
@@ -77,6 +80,10 @@ func (s *privatePhase) keepUp(ctx context.Context, leading bool) (done bool, err
 		return false, err
 	}
 	view := s.phaseView()
+	if s.truncated {
+		s.Report(fmt.Sprintf("a file of phase %s is lost, so the model has %d of the %d steps that were released", s.Name, s.Applied, view.Commits))
+		return true, nil
+	}
 	return (view.Complete || view.Closed) && s.Applied == view.Commits, nil
 }
 

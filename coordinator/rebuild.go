@@ -82,6 +82,8 @@ func (s *privatePhase) catchUp(ctx context.Context, current bool) error {
 	view := s.view()
 	p := view.Phases[s.index]
 	switch {
+	case s.truncated:
+		return nil
 	case !s.known:
 	case s.Applied == p.Commits && (!p.Started || s.State == p.State):
 		return nil
@@ -172,7 +174,7 @@ func (s *privatePhase) newestCheckpoint(ctx context.Context, h phaseHistory, cur
 		return found, err
 	}
 	for _, ref := range slices.Backward(refs) {
-		c, err := s.files.checkpoint(ctx, ref)
+		c, err := s.files.checkpoint(ctx, ref, s.c.Events())
 		if errors.As(err, new(absent)) {
 			found.missing = err
 			continue
@@ -266,7 +268,11 @@ func (s *privatePhase) replaySums(ctx context.Context, commits []commit, from in
 	for _, c := range commits[from:] {
 		values, err := s.files.sum(ctx, c.Blob, c.Plan, c.Charge)
 		if err != nil {
-			return fmt.Errorf("step %d of phase %q cannot be applied again, and no later checkpoint is whole: %w", c.Step, s.Name, err)
+			if s.truncated = s.mayTruncate(c.Step); !s.truncated {
+				return errLostSum(s.files, s.view(), s.index, c.Step, err)
+			}
+			commits = commits[:c.Step]
+			break
 		}
 		if err := s.learn(c.Step, values); err != nil {
 			return err
@@ -279,4 +285,10 @@ func (s *privatePhase) replaySums(ctx context.Context, commits []commit, from in
 	var err error
 	s.State, err = s.hasher.state(s.learner)
 	return err
+}
+
+// mayTruncate reports whether the learner may stay at a step whose sum is lost. No step follows a closed run's, so
+// nothing needs the ledger's last state.
+func (s *privatePhase) mayTruncate(step uint64) bool {
+	return !s.known && s.view().Closed && !s.store.others() && closingHelps(s.view(), s.index, step)
 }

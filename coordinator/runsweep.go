@@ -63,10 +63,12 @@ func (s *Store) over(r ledger.RunView, known jobs.View) bool {
 	return !ok || j.State == jobs.Completed
 }
 
-// keptMark returns the path of a file that says that a run's results are in its run folder. A site without a cluster
-// needs it, since it has no jobs whose state would tell.
+// keptFile says that a run's results are in its run folder. A site without a cluster needs it, since it has no jobs
+// whose state would tell.
+const keptFile = "kept"
+
 func (s *Store) keptMark(run ledger.RunID) string {
-	return filepath.Join(runFolder(s.stateDir, run), "kept")
+	return filepath.Join(runFolder(s.stateDir, run), keptFile)
 }
 
 // ResultsKept records that what a complete or closed run released is durable in its run folder. Its files in the state

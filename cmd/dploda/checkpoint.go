@@ -20,18 +20,27 @@ func newCheckpointList() *cobra.Command {
 	return listing(&cobra.Command{Use: "list", Short: "List the checkpoints in a state folder that no run uses"}, false)
 }
 
-// listing makes cmd print a state folder's checkpoints and, with verify, fail if none is whole.
+// listing makes cmd print a state folder's checkpoints and, with verify, fail if none is whole or a run could not resume.
 func listing(cmd *cobra.Command, verify bool) *cobra.Command {
 	var f siteFlags
+	read := statedir.ListCheckpoints
+	if verify {
+		read = statedir.VerifyCheckpoints
+	}
 	cmd.Args, cmd.RunE = noArgs, func(cmd *cobra.Command, _ []string) error {
-		list, err := statedir.ListCheckpoints(f.state)
+		list, err := read(f.state)
 		if err != nil {
 			return err
 		}
-		if err := f.show(cmd, list, statedir.DescribeCheckpoints(list)); err != nil || !verify || list.Good() {
+		switch err := f.show(cmd, list, statedir.DescribeCheckpoints(list)); {
+		case err != nil || !verify:
 			return err
+		case !list.Good():
+			return fmt.Errorf("no checkpoint is whole in %s", list.State)
+		case len(list.Obstacles) > 0:
+			return fmt.Errorf("a run could not resume from %s alone", list.State)
 		}
-		return fmt.Errorf("no checkpoint is whole in %s", list.State)
+		return nil
 	}
 	f.registerStopped(cmd)
 	return cmd
@@ -56,11 +65,10 @@ func (f *siteFlags) registerStopped(cmd *cobra.Command) {
 func newCheckpointVerify() *cobra.Command {
 	return listing(&cobra.Command{
 		Use:   "verify",
-		Short: "Check every checkpoint in a state folder; exit code 1 if none is whole",
-		Long: `verify reads every checkpoint in a state folder that no run uses: the file against
-the hash in its name, the learner's state against the position's, and the position
-against the ledger in the file, which is replayed. It works without the site's own
-ledger.`,
+		Short: "Check that the runs of a state folder can resume; exit code 1 if not",
+		Long: `verify reads all that a run needs of a state folder that no run uses: the ledger, the
+checkpoints, the noised sums since, the run's secret and the tags of the images. It names
+what is missing or damaged. In a cluster, another coordinator may have that.`,
 	}, true)
 }
 
@@ -72,7 +80,7 @@ func newCheckpointExport() *cobra.Command {
 		Short: "Pack the newest intact checkpoint into one private backup file",
 		Long: `export writes FILE, mode 0600: the newest whole checkpoint of a run, the ledger as of
 then, the last checkpoints of earlier phases, the tags of the images with their key,
-and the run folder's identity. FILE is as private as the state folder; the run's
+and the run's identity and tuned config. FILE is as private as the state folder; the run's
 secret is not in it. It works without the site's own ledger.`,
 		Args: oneArg("the file to write"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -85,7 +93,7 @@ secret is not in it. It works without the site's own ledger.`,
 		},
 	}
 	f.registerStopped(cmd)
-	cmd.Flags().StringVar(&o.Run, "run", "", "the run's folder, whose identity is packed (default: the one that the state folder lies in)")
+	cmd.Flags().StringVar(&o.Run, "run", "", "the run's folder, whose identity and config are packed (default: the state folder's copy of them)")
 	cmd.Flags().StringVar(&o.RunID, "run-id", "", "the id of the run, where the state folder has checkpoints of several")
 	return cmd
 }
@@ -133,7 +141,7 @@ sampling secret, RUN.key in each old state folder that can still be read, is you
 		},
 	}
 	f.register(cmd)
-	cmd.Flags().StringVar(&o.Run, "out", "", "a new run folder, which gets the run's identity")
+	cmd.Flags().StringVar(&o.Run, "out", "", "a new run folder, which gets the run's identity and config")
 	cmd.Flags().BoolVar(&o.Newest, "newest", false, "the cluster made no newer checkpoint")
 	cmd.Flags().StringVar(&o.Lost, "lost-charges", "", "how many charges may have followed the checkpoint, or all")
 	cmd.Flags().StringVar(&o.Reason, "reason", "", "why it was restored; it stays in the ledger")

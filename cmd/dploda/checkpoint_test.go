@@ -1,9 +1,11 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -38,9 +40,9 @@ func TestALostClusterGoesOn(t *testing.T) {
 		}
 	}
 	checkTensors(t, state)
-	for _, args := range [][]string{{"list"}, {"verify", "--json"}} {
+	for want, args := range map[int][]string{exitOK: {"list"}, exitFailed: {"verify", "--json"}} {
 		code, stdout, stderr := run(t, append(append([]string{"checkpoint"}, args...), "--state", state)...)
-		if code != 0 || !strings.Contains(stdout, "finetune") || !strings.Contains(stdout, "is lost") {
+		if code != want || !strings.Contains(stdout, "finetune") || !strings.Contains(stdout, "is lost") {
 			t.Errorf("%v: exit code %d\n%s%s", args, code, stdout, stderr)
 		}
 	}
@@ -93,6 +95,51 @@ func TestALostClusterGoesOn(t *testing.T) {
 			checkRestored(t, out, c.lost, c.steps)
 		})
 	}
+}
+
+// The manual's recovery, with a config of init. The run stops because its connection closes: first the reader of its
+// output goes, and later its terminal.
+func TestInitsRunIsRestored(t *testing.T) {
+	t.Parallel()
+	folder := t.TempDir()
+	at := func(name string) string { return filepath.Join(folder, name) }
+	succeed := func(args ...string) {
+		t.Helper()
+		if code, stdout, stderr := run(t, args...); code != 0 {
+			t.Fatalf("%v: exit code %d\n%s%s", args, code, stdout, stderr)
+		}
+	}
+	succeed("init", privateImages(t, 11), "--name", "patients", "--nominal-size", "300", "--method", "loda", "--size", "8", "--skip-checks", "noise", "--out", at("run.yaml"))
+	text := regexp.MustCompile(`(?m)^(finetune|sample|adapter|evaluate):.*`).ReplaceAllString(string(read(t, at("run.yaml"))), "")
+	text += "finetune: {steps: 150, batch: 1}\nsample: {images: 2, steps: 1}\nadapter: {targets: [conv_out]}\nevaluate: {classifiers: []}\n"
+	for name, text := range map[string]string{"run.yaml": text, "other.yaml": text + "seed: 2\n"} {
+		if err := os.WriteFile(at(name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	register(t, at("state"), "patients")
+	command := []string{"run", at("run.yaml"), "--state", at("state"), "--out", at("out")}
+	piped := startProgram(t, "bash", append([]string{"-c", `set -o pipefail; dploda "$@" --json 2>&1 | grep -q '"done":1,'`, "-"}, command...)...)
+	if code := piped.wait(); code != exitStopped {
+		t.Fatalf("without a reader the exit code is %d", code)
+	}
+	p := start(t, command...)
+	p.until(func() bool { return strings.Contains(p.stderr.String(), "\nfinetune") })
+	p.cmd.Process.Signal(syscall.SIGHUP)
+	if code := p.strike(syscall.SIGHUP); code != exitStopped {
+		t.Fatalf("after two hang-ups the exit code is %d\n%s", code, p.stderr.String())
+	}
+	succeed("checkpoint", "verify", "--state", at("state"))
+	succeed("checkpoint", "export", at("backup"), "--state", at("state"))
+	succeed("checkpoint", "restore", at("backup"), "--state", at("restored"), "--out", at("new"), "--newest")
+	if code, _, stderr := run(t, "run", at("other.yaml"), "--state", at("restored"), "--out", at("new")); code == 0 || !strings.Contains(stderr, "another config") {
+		t.Errorf("with another config: exit code %d\n%s", code, stderr)
+	}
+	if !bytes.Equal(read(t, at("new"), "config.yaml"), read(t, at("out"), "config.yaml")) {
+		t.Error("the tuned values are not restored")
+	}
+	succeed("run", at("run.yaml"), "--state", at("restored"), "--out", at("new"))
+	succeed("ledger", "verify", at("new/share/privacy.json"))
 }
 
 // checkTensors reads what a checkpoint has for other programs.

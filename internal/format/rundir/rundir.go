@@ -40,10 +40,12 @@ type identity struct {
 	ConfigHash string `json:"config_hash"`
 }
 
+// ConfigFile holds the resolved config.
+const ConfigFile = "config.yaml"
+
 const (
 	format       = 1
 	identityFile = "run.json"
-	configFile   = "config.yaml"
 	lockFile     = "lock"
 	stagesFolder = "stages"
 )
@@ -109,7 +111,7 @@ func refuseForeign(path string) error {
 	}
 	opened := disk.Exists(path, lockFile) && disk.Exists(path, stagesFolder)
 	shared, _ := disk.Entries(filepath.Join(path, "share"))
-	ours := map[string]bool{lockFile: true, stagesFolder: true, "share": opened || len(shared) == 0, "private": true, configFile: opened}
+	ours := map[string]bool{lockFile: true, stagesFolder: true, "share": opened || len(shared) == 0, "private": true, ConfigFile: opened}
 	for _, e := range entries { // an Open that was killed leaves some of ours and temporary files
 		if !ours[e.Name()] && !strings.HasPrefix(e.Name(), ".") {
 			if disk.Exists(path, stagesFolder) {
@@ -164,24 +166,29 @@ func (f *Folder) identify(hash string, resolved []byte) error {
 	case own != hash && !f.begun():
 		return f.adopt(hash, resolved)
 	case own != hash:
-		return fmt.Errorf("%s %w (%s); restore that config, or begin a new run with another --out", f.path, ErrOtherConfig, f.Path(configFile))
+		return fmt.Errorf("%s %w (%s); restore that config, or begin a new run with another --out", f.path, ErrOtherConfig, f.Path(ConfigFile))
 	}
 	return nil
 }
 
 // Reconfigure keeps the config with which a run goes on: it may name other workers and places
 // than the one that it began with.
-func (f *Folder) Reconfigure(resolved []byte) error { return f.WriteFile(configFile, resolved) }
+func (f *Folder) Reconfigure(resolved []byte) error { return f.WriteFile(ConfigFile, resolved) }
 
 // Config is the config that the run goes on, or ended, with.
-func (f *Folder) Config() ([]byte, error) { return os.ReadFile(f.Path(configFile)) }
+func (f *Folder) Config() ([]byte, error) { return os.ReadFile(f.Path(ConfigFile)) }
 
 // adopt makes the folder that of a config.
 func (f *Folder) adopt(hash string, resolved []byte) error {
-	if err := f.WriteFile(configFile, resolved); err != nil {
+	if err := f.Reconfigure(resolved); err != nil {
 		return err
 	}
-	return f.WriteJSON(identityFile, identity{Format: format, ConfigHash: hash})
+	return f.Bind(hash)
+}
+
+// Bind lets the folder refuse configs of another hash.
+func (f *Folder) Bind(configHash string) error {
+	return f.WriteJSON(identityFile, identity{Format: format, ConfigHash: configHash})
 }
 
 // begun says whether a run has done more here than open the folder. One that was

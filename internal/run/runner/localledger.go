@@ -34,6 +34,9 @@ func (l localLedger) openStore(ctx context.Context, o coordinator.Options) (*coo
 	if err = checkRollback(l.folder, run, o.StateDir); err == nil {
 		err = statedir.KeepPlace(o.StateDir)
 	}
+	if err == nil {
+		err = statedir.BackUpRun(o.StateDir, l.folder.Path(), l.runID())
+	}
 	if err == nil && l.Spec.Sites != nil {
 		err = backUpIdentity(l.prepared, o.StateDir)
 	}

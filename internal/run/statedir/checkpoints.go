@@ -1,9 +1,10 @@
 package statedir
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -24,6 +25,19 @@ func ListCheckpoints(state string) (*salvage.Listing, error) {
 		return nil, err
 	}
 	return salvage.List(dir)
+}
+
+// VerifyCheckpoints is ListCheckpoints that also finds what would stop a run from resuming.
+func VerifyCheckpoints(state string) (*salvage.Listing, error) {
+	l, err := ListCheckpoints(state)
+	if err != nil {
+		return nil, err
+	}
+	l.Verify()
+	if err := RefuseCopy(l.State); err != nil {
+		l.Obstacles = append(l.Obstacles, err.Error())
+	}
+	return l, nil
 }
 
 // DescribeCheckpoints is the listing for people.
@@ -59,13 +73,16 @@ func DescribeCheckpoints(l *salvage.Listing) string {
 		t.Row("  "+f.Phase, "step %d; %d bytes, whole", f.Step, f.Bytes)
 		t.Row("", "%s", f.Path)
 	}
+	for _, obstacle := range l.Obstacles {
+		t.Row("CANNOT RESUME", "%s", obstacle)
+	}
 	return terminal.Harmless(t.String())
 }
 
 // CheckpointExport says what to pack.
 type CheckpointExport struct {
 	State string // the state folder
-	Run   string // the run folder, whose identity goes along; "" for none
+	Run   string // the run folder, whose identity and config go along; "" for the state folder's copy
 	RunID string // needed where the state folder has checkpoints of several runs
 	Out   string // the file to write
 }
@@ -99,27 +116,29 @@ func ExportCheckpoint(o CheckpointExport) (*CheckpointFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	given := o.Run != ""
-	path := filepath.Join(o.Run, "private", "identity.json")
-	if !given { // demo and test runs keep their state in the run folder
-		path = filepath.Join(l.State, "..", "identity.json")
+	folder := o.Run
+	if folder == "" && filepath.Base(filepath.Dir(l.State)) == "private" { // demo and test runs keep their state in the run folder
+		folder = filepath.Join(l.State, "..", "..")
 	}
-	identity, id, err := readIdentity(path)
-	switch {
-	case errors.Is(err, fs.ErrNotExist) && !given:
-	case err != nil:
-		return nil, fmt.Errorf("the identity of the run folder cannot be read: %w", err)
-	case o.RunID == "":
+	var given salvage.RunFiles
+	if _, run, err := ReadIdentity(folder); folder != "" && err == nil {
+		id := ledger.RunID(run).String()
+		if o.RunID != "" && o.RunID != id {
+			return nil, terminal.Usage(fmt.Errorf("%s is of run %s", folder, id))
+		}
 		o.RunID = id
-	case o.RunID != id:
-		return nil, terminal.Usage(fmt.Errorf("%s is of run %s", path, id))
+		if given, err = salvage.ReadRunFiles(folder); err != nil {
+			return nil, err
+		}
+	} else if o.Run != "" {
+		return nil, fmt.Errorf("the identity of the run folder cannot be read: %w", err)
 	}
-	b, notes, err := l.Export(o.RunID, identity)
+	b, notes, err := l.Export(o.RunID, given)
 	if err != nil {
 		return nil, err
 	}
-	if identity == nil {
-		notes = append(notes, "the run folder's private/identity.json is not in it: give the folder with --run, or keep the file")
+	if b.Identity == nil || b.Config == nil {
+		notes = append(notes, "it lacks the run folder's private/identity.json or config.yaml, which resuming needs: export again, with that folder as --run")
 	}
 	content, err := b.Encode()
 	if err != nil {
@@ -134,30 +153,29 @@ func ExportCheckpoint(o CheckpointExport) (*CheckpointFile, error) {
 
 // ReadIdentity returns private/identity.json of a run folder, and the run's id.
 func ReadIdentity(folder string) (content []byte, run [16]byte, err error) {
-	content, id, err := readIdentity(filepath.Join(folder, "private", "identity.json"))
-	if err != nil {
+	path := filepath.Join(folder, rundir.IdentityFile)
+	if content, err = os.ReadFile(path); err != nil {
 		return nil, run, err
 	}
-	run, err = ledger.ParseRunID(id)
-	return content, run, err
+	var id rundir.Identity
+	err = jsonfile.Decode(path, content, &id)
+	return content, id.RunID, err
 }
 
-func readIdentity(path string) (content []byte, run string, err error) {
-	if content, err = os.ReadFile(path); err != nil {
-		return nil, "", err
+// BackUpRun copies into the state folder what an export needs of a run folder.
+func BackUpRun(state, folder string, run ledger.RunID) error {
+	files, err := salvage.ReadRunFiles(folder)
+	if err != nil {
+		return err
 	}
-	var id rundir.Identity
-	if err := jsonfile.Decode(path, content, &id); err != nil {
-		return nil, "", err
-	}
-	return content, ledger.RunID(id.RunID).String(), nil
+	return files.BackUp(state, run)
 }
 
 // CheckpointRestore says what to make of an exported checkpoint.
 type CheckpointRestore struct {
 	File   string
 	State  string // a new state folder
-	Run    string // a new run folder, "" for none: it gets the run's identity
+	Run    string // a new run folder, "" for none: it gets the run's identity and config
 	Newest bool   // the cluster made no newer checkpoint
 	Lost   string // a number of charges or "all"; "" with Newest
 	Reason string
@@ -235,8 +253,12 @@ func RestoreCheckpoint(o CheckpointRestore) (*Restored, error) {
 		if b.Identity == nil {
 			return nil, fmt.Errorf("%s holds no identity of a run folder: restore without --out, and put private/identity.json into the run folder yourself", o.File)
 		}
-		if err := restoreRunFolder(o.Run, b.Identity); err != nil {
+		if err := restoreRunFolder(o.Run, b); err != nil {
 			return nil, err
+		}
+		if b.Config == nil {
+			r.Notes = append(r.Notes, "the file lacks the run's tuned values. If the run says that its config is another, copy the old run folder's config.yaml into "+
+				o.Run+", or run with the config that 'dploda run --dry-run' prints in the release that began the run")
 		}
 	}
 	if r.Counted, err = salvage.Restore(b, o.State, lost, o.Reason); err != nil {
@@ -250,11 +272,9 @@ func RestoreCheckpoint(o CheckpointRestore) (*Restored, error) {
 	return r, nil
 }
 
-// restoreRunFolder makes a run folder that belongs to no config yet: the run's
-// next start brings it.
-func restoreRunFolder(path string, identity []byte) error {
-	target := filepath.Join(path, "private", "identity.json")
-	if old, err := os.ReadFile(target); err == nil && string(old) == string(identity) {
+// restoreRunFolder makes the folder of a run that has begun, and has finished no stage.
+func restoreRunFolder(path string, b *salvage.Bundle) error {
+	if old, err := os.ReadFile(filepath.Join(path, rundir.IdentityFile)); err == nil && bytes.Equal(old, b.Identity) {
 		return nil // by a restore that went no further
 	}
 	if err := disk.RefuseFull(path, "--out"); err != nil {
@@ -265,8 +285,14 @@ func restoreRunFolder(path string, identity []byte) error {
 		return err
 	}
 	defer f.Close()
-	if err := f.MarkDone(rundir.MarkAdmitted); err != nil {
+	if b.Config != nil {
+		err = f.Reconfigure(b.Config)
+	}
+	if run := b.Run().Admit; err == nil && !run.TestMode { // in test mode the hash covers the seed, which only the run knows
+		err = f.Bind(run.Spec.String())
+	}
+	if err = cmp.Or(err, f.MarkDone(rundir.MarkAdmitted)); err != nil {
 		return err
 	}
-	return f.WriteFile(filepath.Join("private", "identity.json"), identity)
+	return f.WriteFile(rundir.IdentityFile, b.Identity)
 }

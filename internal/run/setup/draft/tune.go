@@ -40,10 +40,10 @@ func Tune(spec *config.RunSpec, source string) (*config.RunSpec, error) {
 }
 
 // TuneForFolder tunes the config of a run in a folder. A run that has begun there keeps the values that it stored,
-// whatever the rules would give today.
+// whatever the rules would give today. If they are lost, today's serve, and the folder refuses them if they are others.
 func TuneForFolder(spec *config.RunSpec, source, folder string) (*config.RunSpec, error) {
-	if spec.NeedsTuning() && disk.Exists(folder, "stages", rundir.MarkAdmitted) {
-		begun, err := config.ReadRun(filepath.Join(folder, "config.yaml"))
+	if spec.NeedsTuning() && disk.Exists(folder, "stages", rundir.MarkAdmitted) && disk.Exists(folder, rundir.ConfigFile) {
+		begun, err := config.ReadRun(filepath.Join(folder, rundir.ConfigFile))
 		if err != nil {
 			return nil, err
 		}

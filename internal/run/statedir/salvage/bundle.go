@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -30,6 +31,8 @@ const (
 	checkpointSection = "checkpoint"
 	keySection        = "site.key"
 	identitySection   = "identity.json"
+	withdrawnSection  = "withdrawn" // JSON
+	configSection     = "config.yaml"
 	earlierPrefix     = "earlier/"
 	tagsPrefix        = "tags/"
 	jointPrefix       = "joint/"
@@ -45,12 +48,16 @@ type Bundle struct {
 	Earlier    map[string]coordinator.Checkpoint
 	SiteKey    []byte                      // of the image tags; nil if the ledger knows no version
 	Tags       map[ledger.VersionID][]byte // files
-	Identity   []byte                      // private/identity.json of the run folder, nil if it was not given
 	Joint      map[string][]byte           // by their endings, those of jointFiles that the state folder had
+	Withdrawn  map[string][]byte           // the files that record withdrawn patients, by their names
+	RunFiles
 }
 
 // jointFiles are the endings of the files with which a site of a joint run withdraws.
 var jointFiles = []string{"withdrawal", "login"}
+
+// withdrawnName matches the files in domains/ that record withdrawn patients.
+var withdrawnName = regexp.MustCompile(`^\w[\w.@-]*\.withdrawn$`)
 
 func jointPath(state, run, ending string) string {
 	return filepath.Join(state, "sites", run+"."+ending)
@@ -96,8 +103,18 @@ func (b *Bundle) Encode() ([]byte, error) {
 	for _, v := range slices.SortedFunc(maps.Keys(b.Tags), func(x, y ledger.VersionID) int { return bytes.Compare(x[:], y[:]) }) {
 		sections = append(sections, checkpoint.Section{Name: tagsPrefix + v.String(), Data: b.Tags[v]})
 	}
+	if b.Withdrawn != nil { // in one section, since a file has few
+		withdrawn, err := json.Marshal(b.Withdrawn)
+		if err != nil {
+			return nil, err
+		}
+		sections = append(sections, checkpoint.Section{Name: withdrawnSection, Data: withdrawn})
+	}
 	if b.Identity != nil {
 		sections = append(sections, checkpoint.Section{Name: identitySection, Data: b.Identity})
+	}
+	if b.Config != nil {
+		sections = append(sections, checkpoint.Section{Name: configSection, Data: b.Config})
 	}
 	for _, ending := range slices.Sorted(maps.Keys(b.Joint)) {
 		sections = append(sections, checkpoint.Section{Name: jointPrefix + ending, Data: b.Joint[ending]})
@@ -166,6 +183,10 @@ func (b *Bundle) take(s checkpoint.Section) (err error) {
 		b.SiteKey = s.Data
 	case s.Name == identitySection:
 		b.Identity = s.Data
+	case s.Name == withdrawnSection:
+		err = jsonfile.DecodeStrict(s.Data, &b.Withdrawn)
+	case s.Name == configSection:
+		b.Config = s.Data
 	case tagged:
 		id, bad := hex.DecodeString(version)
 		if bad != nil || len(id) != len(ledger.VersionID{}) || hex.EncodeToString(id) != version {
@@ -219,6 +240,11 @@ func (b *Bundle) check() (err error) {
 	for name := range b.Earlier {
 		if !slices.ContainsFunc(run.Phases, func(p ledger.PhaseView) bool { return p.Mechanism.Phase == name }) {
 			return fmt.Errorf("the exported checkpoint has one of the unknown phase %q", name)
+		}
+	}
+	for name := range b.Withdrawn {
+		if !withdrawnName.MatchString(name) || b.SiteKey == nil {
+			return errors.New("the exported checkpoint has a withdrawal of an impossible name, or lacks its key")
 		}
 	}
 	for _, v := range versions(b.View) {

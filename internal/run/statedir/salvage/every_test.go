@@ -123,7 +123,7 @@ func TestTheNewestCheckpointBoundsWhatFollowed(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			b, _, err := l.Export("", []byte("{}"))
+			b, _, err := l.Export("", RunFiles{[]byte("{}"), []byte("name: x")})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -166,7 +166,7 @@ func TestASiteIsRestoredWithTheRunsWhoseFilesAreGone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	bundle, notes, err := l.Export("", []byte("{}")) // of the only run that has any
+	bundle, notes, err := l.Export("", RunFiles{[]byte("{}"), []byte("name: x")}) // of the only run that has any
 	if err != nil || notes != nil {
 		t.Fatal(notes, err)
 	}

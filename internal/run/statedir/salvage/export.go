@@ -3,18 +3,20 @@ package salvage
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // Export packs the newest whole checkpoint of a run; run may be "" where the state
-// folder has checkpoints of one run only. identity is private/identity.json of its
-// run folder, or nil. It refuses a checkpoint whose ledger lacks a run that has a whole one;
+// folder has checkpoints of one run only. given is from its run folder, or zero for
+// the state folder's copy. It refuses a checkpoint whose ledger lacks a run that has a whole one;
 // of the runs that it knows Restore counts all. The notes name what is damaged.
-func (l *Listing) Export(run string, identity []byte) (b *Bundle, notes []string, err error) {
+func (l *Listing) Export(run string, given RunFiles) (b *Bundle, notes []string, err error) {
 	if err := coordinator.RefuseCarried(l.State); err != nil {
 		return nil, nil, err // what the cluster has spent since nothing here tells
 	}
@@ -38,7 +40,12 @@ func (l *Listing) Export(run string, identity []byte) (b *Bundle, notes []string
 	for _, run := range later {
 		notes = append(notes, fmt.Sprintf("WARNING: run %s began after this checkpoint, and has no whole checkpoint of its own: a site restored from the file would count nothing of what it was charged", run))
 	}
-	b = &Bundle{Checkpoint: newest.content, View: newest.view, Earlier: map[string]coordinator.Checkpoint{}, Tags: map[ledger.VersionID][]byte{}, Identity: identity}
+	b = &Bundle{Checkpoint: newest.content, View: newest.view, Earlier: map[string]coordinator.Checkpoint{}, Tags: map[ledger.VersionID][]byte{}, RunFiles: given}
+	if given.Identity == nil {
+		if b.RunFiles, err = l.runFiles(newest.Run); err != nil {
+			return nil, nil, err
+		}
+	}
 	for _, p := range b.Run().Phases {
 		if !p.Complete {
 			continue
@@ -59,7 +66,10 @@ func (l *Listing) Export(run string, identity []byte) (b *Bundle, notes []string
 			b.keepJoint(ending, content)
 		}
 	}
-	if known := versions(b.View); len(known) > 0 {
+	if b.Withdrawn, err = l.withdrawn(); err != nil {
+		return nil, nil, err
+	}
+	if known := versions(b.View); len(known)+len(b.Withdrawn) > 0 {
 		if b.SiteKey, err = readSmall(filepath.Join(l.State, "site.key")); err != nil {
 			return nil, nil, err
 		}
@@ -75,6 +85,27 @@ func (l *Listing) Export(run string, identity []byte) (b *Bundle, notes []string
 		}
 	}
 	return b, notes, b.check()
+}
+
+// withdrawn reads the files that record withdrawn patients; nil if there are none.
+func (l *Listing) withdrawn() (files map[string][]byte, _ error) {
+	folder := filepath.Join(l.State, "domains")
+	entries, err := disk.Entries(folder)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		if !withdrawnName.MatchString(e.Name()) {
+			continue
+		}
+		if files == nil {
+			files = map[string][]byte{}
+		}
+		if files[e.Name()], err = os.ReadFile(filepath.Join(folder, e.Name())); err != nil {
+			return nil, err
+		}
+	}
+	return files, nil
 }
 
 func (l *Listing) newest(run string) (*Found, error) {

@@ -37,6 +37,8 @@ type Found struct {
 	label   int         // charges by the file's name, -1 without
 }
 
+const anotherLedger = "is another"
+
 // Pretrained is one file among the checkpoints of a cluster's pre-trainings. No ledger
 // knows of them, and nothing is restored from them: the job goes on by itself.
 type Pretrained struct {
@@ -55,6 +57,8 @@ type Listing struct {
 	LedgerProblem string       `json:"ledger_problem,omitempty"`
 	Checkpoints   []Found      `json:"checkpoints"`  // by run, then from the oldest to the newest
 	Pretrainings  []Pretrained `json:"pretrainings"` // likewise, by job
+	// Obstacles are what would stop a run from resuming with this folder; see Verify.
+	Obstacles []string `json:"obstacles,omitempty"`
 
 	events [][]byte // of the site's ledger, nil if it cannot be read
 }
@@ -121,18 +125,14 @@ func (l *Listing) read(path string) Found {
 	if _, err := fmt.Sscanf(filepath.Base(path), "charge-%d.", &f.label); err != nil {
 		f.label = -1
 	}
-	sections, err := checkpoint.ReadWhole(path)
-	if err == nil {
-		err = f.check(sections)
-	}
-	if err != nil {
+	if err := f.check(l.events); err != nil {
 		f.Problem, f.content = err.Error(), coordinator.Checkpoint{}
 		return f
 	}
 	p := f.content.Position
 	f.Whole, f.Step, f.Charges, f.Every = true, p.Commits, p.Charges, p.Every
 	if l.events != nil {
-		f.Ledger = "is another"
+		f.Ledger = anotherLedger
 		if len(l.events) >= p.Entries && ledger.HashOf(l.events[p.Entries-1]).String() == p.Head {
 			f.Ledger = "names it"
 		}
@@ -141,8 +141,8 @@ func (l *Listing) read(path string) Found {
 }
 
 // check holds the position against the checkpoint's own ledger, replayed.
-func (f *Found) check(sections []checkpoint.Section) (err error) {
-	if f.content, err = coordinator.ParseCheckpoint(sections); err != nil {
+func (f *Found) check(events [][]byte) (err error) {
+	if f.content, err = coordinator.ReadCheckpoint(f.Path, events); err != nil {
 		return err
 	}
 	if f.view, err = checkPosition(f.content); err != nil {

@@ -10,7 +10,6 @@ import (
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
@@ -73,6 +72,9 @@ func (b *Bundle) fill(dir string, counts []phaseCount, reason string) ([]Counted
 		if err := errors.Join(disk.MakePrivate(filepath.Dir(path)), os.WriteFile(path, content, 0o600)); err != nil {
 			return nil, err
 		}
+	}
+	if err := b.RunFiles.BackUp(dir, b.Run().Admit.Run); err != nil {
+		return nil, err
 	}
 	if err := coordinator.NewSecret(dir, b.Run().Admit.Run); err != nil {
 		return nil, err
@@ -174,9 +176,9 @@ func (b *Bundle) checkpoints(dir string, events [][]byte) error {
 	return put(c.Position.Phase, c)
 }
 
-// tags writes the tags of the images that the ledger knows, and reads them back.
+// tags writes the withdrawals and the tags of the images that the ledger knows, and reads the tags back.
 func (b *Bundle) tags(dir string) error {
-	if len(b.Tags) == 0 {
+	if b.SiteKey == nil {
 		return nil
 	}
 	if err := disk.MakePrivate(filepath.Join(dir, "domains")); err != nil {
@@ -185,20 +187,16 @@ func (b *Bundle) tags(dir string) error {
 	if err := os.WriteFile(filepath.Join(dir, "site.key"), b.SiteKey, 0o600); err != nil {
 		return err
 	}
+	for name, content := range b.Withdrawn {
+		if err := os.WriteFile(filepath.Join(dir, "domains", name), content, 0o600); err != nil {
+			return err
+		}
+	}
 	known := versions(b.View)
 	for _, v := range known {
 		if err := os.WriteFile(filepath.Join(dir, "domains", v.String()+".tags"), b.Tags[v], 0o600); err != nil {
 			return err
 		}
 	}
-	store, err := tags.Open(dir, len(known))
-	if err != nil {
-		return err
-	}
-	for _, v := range known {
-		if _, err := store.Read(v); err != nil {
-			return err
-		}
-	}
-	return nil
+	return checkTags(dir, known)
 }

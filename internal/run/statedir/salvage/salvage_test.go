@@ -118,7 +118,7 @@ func (c *cluster) export() *Bundle {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	b, _, err := l.Export("", []byte("{}"))
+	b, _, err := l.Export("", RunFiles{[]byte("{}"), []byte("name: x")})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -190,24 +190,67 @@ func TestABundleJoinsAContinuedCheckpointToItsBase(t *testing.T) {
 	}
 }
 
-func TestARestoredSiteCanStillWithdraw(t *testing.T) {
+// A restored site can still withdraw from a joint run, knows who has withdrawn, and can be exported without a run folder.
+func TestARestoredSiteKeepsItsOtherFiles(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
-	path := jointPath(c.state, c.run.String(), "withdrawal")
-	if err := errors.Join(os.Mkdir(filepath.Dir(path), 0o700), os.WriteFile(path, []byte("signed"), 0o600)); err != nil {
-		t.Fatal(err)
+	files := []string{jointPath("", c.run.String(), "withdrawal"), "domains/0a.withdrawn", filepath.Join(backupFolder("", c.run.String()), "private/identity.json"), filepath.Join(backupFolder("", c.run.String()), "config.yaml")}
+	for _, name := range files {
+		path := filepath.Join(c.state, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(name), 0o600)); err != nil {
+			t.Fatal(err)
+		}
 	}
-	raw, err := c.export().Encode()
+	l, err := List(c.state)
 	if err != nil {
 		t.Fatal(err)
 	}
+	b, _, err := l.Export("", RunFiles{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	raw, _ := b.Encode()
 	restored := filepath.Join(t.TempDir(), "new")
-	b, err := Decode(raw)
-	if err == nil {
+	if b, err = Decode(raw); err == nil {
 		_, err = Restore(b, restored, Lost{Newest: true}, "lost")
 	}
-	if kept, _ := os.ReadFile(jointPath(restored, c.run.String(), "withdrawal")); err != nil || string(kept) != "signed" {
-		t.Errorf("the withdrawal is %q, after %v", kept, err)
+	for _, name := range files {
+		if kept, _ := os.ReadFile(filepath.Join(restored, name)); err != nil || string(kept) != name {
+			t.Fatalf("%s holds %q, after %v", name, kept, err)
+		}
+	}
+	b.Withdrawn["../0a.withdrawn"] = nil
+	if b.check() == nil {
+		t.Error("a withdrawal may be written outside its folder")
+	}
+}
+
+func TestVerifyNamesWhatAResumeLacks(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.apply(ledger.Close{Run: ledger.RunID{2}, Prev: c.m.Head()})
+	c.step("b", 0)
+	c.save("b", 1)
+	b := c.export()
+	for lost, want := range map[string]string{
+		"nothing": "", "ledger/raft.db": "checkpoint export", "site.key": "site.key", "domains/*": ".tags", "01*.key": c.run.String() + ".key",
+		"runs/*/a/checkpoints/*": filepath.Join("a", "checkpoints"), "runs/*/b/checkpoints/*": filepath.Join("b", "sums"),
+	} {
+		dir := filepath.Join(t.TempDir(), "new")
+		if _, err := Restore(b, dir, Lost{}, "lost"); err != nil {
+			t.Fatal(err)
+		}
+		paths, _ := filepath.Glob(filepath.Join(dir, lost))
+		for _, path := range paths {
+			os.Remove(path)
+		}
+		l, err := List(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if l.Verify(); len(l.Obstacles) != min(len(want), 1) || !strings.Contains(strings.Join(l.Obstacles, ""), want) {
+			t.Errorf("without %s: %q", lost, l.Obstacles)
+		}
 	}
 }
 
@@ -274,7 +317,7 @@ func TestDamagedOnesArePassedOver(t *testing.T) {
 			if len(bad) != 1 || bad[0].Problem == "" || strings.Contains(bad[0].Problem, "\n") {
 				t.Errorf("damaged: %+v", bad)
 			}
-			b, notes, err := l.Export("", nil)
+			b, notes, err := l.Export("", RunFiles{})
 			if err != nil || len(notes) != 1 || !strings.Contains(notes[0], "is damaged and left out") {
 				t.Fatalf("%v, %v", notes, err)
 			}
@@ -302,7 +345,7 @@ func TestRunsThatBeganAfterwardsAreNamed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b, notes, err := l.Export(first.String(), nil)
+		b, notes, err := l.Export(first.String(), RunFiles{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -329,7 +372,7 @@ func TestRunsThatBeganAfterwardsAreNamed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := l.Export(first.String(), nil); err == nil || !strings.Contains(err.Error(), "--run-id "+later.String()) {
+	if _, _, err := l.Export(first.String(), RunFiles{}); err == nil || !strings.Contains(err.Error(), "--run-id "+later.String()) {
 		t.Errorf("beside a whole checkpoint of a run that it does not know: %v", err)
 	}
 	for _, file := range c.files("a") {
@@ -361,7 +404,7 @@ func TestALaterRunsCheckpointKnowsWhatFollowed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, _, err := l.Export(first.String(), nil)
+	b, _, err := l.Export(first.String(), RunFiles{})
 	if err != nil || b.Checkpoint.Position.Phase != "a" || b.About.Seen["b"] != 2 || b.About.Follow["b"] < 2 {
 		t.Errorf("from %+v %+v, error %v", b.Checkpoint.Position, b.About, err)
 	}
@@ -500,7 +543,7 @@ func TestTagsAreNeeded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := l.Export("", nil); err == nil || !strings.Contains(err.Error(), "lacks the tags of images") {
+	if _, _, err := l.Export("", RunFiles{}); err == nil || !strings.Contains(err.Error(), "lacks the tags of images") {
 		t.Error(err)
 	}
 }
