@@ -27,6 +27,8 @@ COPY --from=build-cuda --chown=65532:65532 /out/state /run/dploda
 USER 65532:65532
 # The image names no GPU, so a container has those that it was given and no others.
 ENV NVIDIA_DRIVER_CAPABILITIES=compute XDG_RUNTIME_DIR=/run/dploda
+# GKE mounts the driver's libraries here and tells the linker nothing. libcuda loads the others by their names.
+ENV LD_LIBRARY_PATH=/usr/local/nvidia/lib64
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["/usr/local/bin/dploda"]
 CMD ["--help"]

@@ -3,7 +3,8 @@ package worker
 import (
 	"errors"
 	"fmt"
-	"slices"
+
+	"github.com/nats-io/nats.go"
 
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/network/seal"
@@ -18,8 +19,7 @@ const stock = 2
 // sealing is the keys of a session. Its methods, but for secure, are called by
 // the session's goroutine.
 type sealing struct {
-	asked       []asking      // until the coordinator has answered
-	taken       Offer         // by its answer
+	asked       *seal.Key     // until the coordinator has answered
 	coordinator certs.Peer    // who answered
 	keys        *seal.Session // nil until then
 	prekeys     map[uint64]*seal.Key
@@ -30,19 +30,31 @@ func (s *session) place() seal.Place {
 	return seal.Place{Run: s.subjects.Run, Worker: s.name, Session: s.id}
 }
 
+// hello is the signed request to join.
+func (s *session) hello() (_ *nats.Msg, err error) {
+	if s.asked, err = seal.NewKey(); err != nil {
+		return nil, err
+	}
+	m := new(nats.Msg)
+	if s.data.HeadersSupported() { // a site's own servers may have them switched off
+		m.Header = wire.VersionHeader(s.o.Version)
+	}
+	m.Data, err = seal.Sign(s.o.Connection.Identity, s.place(), &wire.Hello{Kind: s.o.Kind, Key: s.asked.Public(), Ring: s.ringAddress()})
+	return m, err
+}
+
 // welcomed agrees on the session's keys with the first coordinator that answers.
 func (s *session) welcomed(w *wire.Welcome, by certs.Peer) error {
-	i := slices.IndexFunc(s.asked, func(a asking) bool { return a.key.Public() == w.Worker })
-	if i < 0 {
+	if s.asked == nil || s.asked.Public() != w.Worker {
 		return nil
 	}
 	id := s.o.Connection.Identity
-	keys, err := seal.NewSession(s.asked[i].key, id.Cluster, s.place(),
+	keys, err := seal.NewSession(s.asked, id.Cluster, s.place(),
 		seal.Party{Role: certs.Worker, Name: s.name, Key: w.Worker}, seal.Party{Role: certs.Coordinator, Name: by.Name, Key: w.Key})
 	if err != nil {
 		return err
 	}
-	s.keys, s.coordinator, s.taken, s.asked = keys, by, s.asked[i].Offer, nil
+	s.keys, s.coordinator, s.asked = keys, by, nil
 	return nil
 }
 

@@ -21,7 +21,7 @@ func (s *session) prepare() *item {
 	return &item{
 		reads: true,
 		do: func(context.Context) (err error) {
-			tasks, err = s.taken.NewTasks(s.job.Body)
+			tasks, err = s.o.NewTasks(s.job.Body)
 			return err
 		},
 		then: func(err error) error {

@@ -64,7 +64,7 @@ func InProcess(s *bus.Server, c bus.Credentials) Connection {
 // Options of a worker. Connection, Kind and NewTasks are required.
 type Options struct {
 	Connection Connection
-	Kind       string  // device and arithmetic, wire.ValidName; the coordinator must take it, or one of Better
+	Kind       string  // device and arithmetic, wire.ValidName; the coordinator must take it
 	Speed      float64 // examples per second, where no task measures it; 0 means 1
 	Version    string  // of the program, for people
 
@@ -91,10 +91,6 @@ type Options struct {
 	// while tasks are prepared or running.
 	Digest func(challenge []byte, inquiry bool) ([32]byte, error)
 
-	// Better are further kinds that the worker can compute on, all of which it prefers to Kind,
-	// the best first. The coordinator takes one. Through a server without headers it hears of Kind alone.
-	Better []Offer
-
 	// Sound, if given, tells after a failure of a task whether the device still computes. If
 	// it does not, the worker leaves, and Run returns ErrDevice.
 	Sound func() error
@@ -109,17 +105,11 @@ type Options struct {
 }
 
 func (o Options) normalized() (Options, error) {
-	for _, offer := range o.offers() {
-		switch {
-		case o.Connection.dial == nil || offer.NewTasks == nil:
-			return o, errors.New("worker: Connection and NewTasks must be set")
-		case !wire.ValidName(offer.Kind):
-			return o, fmt.Errorf("worker: %q cannot name a device type", offer.Kind)
-		}
-	}
 	switch {
-	case len(o.Better) > wire.MaxOffers:
-		return o, fmt.Errorf("worker: %d better device types, more than %d", len(o.Better), wire.MaxOffers)
+	case o.Connection.dial == nil || o.NewTasks == nil:
+		return o, errors.New("worker: Connection and NewTasks must be set")
+	case !wire.ValidName(o.Kind):
+		return o, fmt.Errorf("worker: %q cannot name a device type", o.Kind)
 	case o.RingAdvertise != "" && !wire.ValidAddress(o.RingAdvertise):
 		return o, fmt.Errorf("worker: %q is no address of a ring; use HOST:PORT", o.RingAdvertise)
 	case o.Speed < 0:

@@ -84,7 +84,7 @@ func mistake(cmd *cobra.Command, words []string) string {
 }
 
 // selfContained commands give the code that they share inputs of their own, and start other commands.
-var selfContained = []string{"demo", "audit", "chaos", "cluster trial", "bench ring", "bench step"}
+var selfContained = []string{"demo", "audit", "chaos", "cluster trial"}
 
 // unreachable has, for a flag, the functions and commands in which its message cannot appear or is right.
 var unreachable = []struct{ commands, holders, flags, why string }{

@@ -64,6 +64,5 @@ func addCommands(root *cobra.Command) {
 	add = group(root, "Diagnostics")
 	add(computing(newVersion()), "version")
 	add(newHealth(), "health --ready")
-	add(newBench(), "bench step", "bench kernels", "bench ring --ranks 2,4")
 	add(newChaos(), "chaos --seed 1 --duration 10m")
 }

@@ -16,7 +16,7 @@ import (
 // does anything, reading private images above all.
 func computing(cmd *cobra.Command) *cobra.Command {
 	text := cmd.Flags().String("device", os.Getenv(choice.Variable),
-		"what to compute on: cpu (float32), cpu-bf16, cpu-i16, a device type that 'dploda version' lists, cuda (all GPUs), cuda:0,1, or cuda:0,batch=256,precision=bf16 (or f32, f32-simt) (default $DPLODA_DEVICE or auto: what a run began on, else all GPUs, else cpu)")
+		"what to compute on: cpu (float32), cpu-i16, a device type such as cpu-f32-4, cuda (all GPUs), cuda:0,1, or cuda:0,batch=256,precision=bf16 (or f32, f32-simt) (default $DPLODA_DEVICE or auto: what a run began on, else all GPUs, else cpu)")
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		origin := "--device"
@@ -27,7 +27,11 @@ func computing(cmd *cobra.Command) *cobra.Command {
 		if err != nil {
 			return terminal.Usage(fmt.Errorf("%s is %q: %w", origin, *text, err))
 		}
-		d, err := c.AfterRestart().Open()
+		opened := c.AfterRestart()
+		if idle, _ := cmd.Flags().GetBool("no-worker"); idle || cmd.Name() == "coordinator" {
+			opened = opened.Sharing()
+		}
+		d, err := opened.Open()
 		if err != nil {
 			return fmt.Errorf("%s is %q, which this process cannot have: %w", origin, *text, err)
 		}

@@ -152,8 +152,3 @@ func TestWrap(t *testing.T) {
 		}
 	}
 }
-
-func TestAWrongProcessorVariableIsAUsageError(t *testing.T) {
-	t.Setenv("DPLODA_CPU_BF16", "yes")
-	refused(t, exitUsage, `DPLODA_CPU_BF16 is "yes": set it to emulated, or leave it out`, "version")
-}

@@ -28,8 +28,6 @@ func TestMain(m *testing.M) {
 		for _, name := range []string{"CLUSTER", "IDENTITY", "TOKEN", "CACHE", "DATA_DIR"} { // of whoever runs the tests
 			os.Unsetenv("DPLODA_" + name)
 		}
-		// Tests hold a cluster's bytes against one machine's, and workers that all have bfloat16
-		// would take that by themselves.
 		os.Setenv(choice.Variable, "cpu")
 		os.Setenv("HF_HUB_OFFLINE", "1") // a test that needs a hub starts its own
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -15,13 +14,10 @@ func newVersion() *cobra.Command {
 	var f output
 	cmd := &cobra.Command{
 		Use:   "version",
-		Short: "Print the version, the device and its device types",
+		Short: "Print the version and the device",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			text := fmt.Sprintf("dploda %s, %s\n", buildinfo.Version, choice.Description())
-			if kinds := choice.Process().Kinds(); len(kinds) > 1 {
-				text += "device types: " + strings.Join(kinds, ", ") + "\n"
-			}
 			state, _ := statedir.Dir("") // "" for a user without a home
 			return f.show(cmd, map[string]string{"version": buildinfo.Version, "device": choice.Description(), "state_folder": state}, text)
 		},

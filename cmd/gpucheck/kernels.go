@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/bench"
 	"github.com/dploda/dploda/internal/device/cuda"
 )
 
@@ -108,9 +107,26 @@ func (s *testbed) opTable(n net, work string, lanes int) (*opTable, error) {
 	return table, nil
 }
 
+// opKind names an op and its direction: forward, backward, data or weights.
+type opKind struct{ Op, Dir string }
+
+func kindOf(op device.Op) opKind {
+	fields := reflect.ValueOf(op).Elem()
+	k := opKind{fields.Type().Name(), "forward"}
+	for _, suffix := range []string{"Data", "Weights", "Backward"} {
+		if name, ok := strings.CutSuffix(k.Op, suffix); ok {
+			k = opKind{name, strings.ToLower(suffix)}
+		}
+	}
+	if k.Op == "Convolution" && fields.FieldByName("Kernel").Interface() == [2]int{1, 1} {
+		k.Op += " 1x1"
+	}
+	return k
+}
+
 // row holds one op against the peaks.
 func (s *testbed) row(l *device.OpList, op device.Op, p *peaks, lanes int, seconds float64) opRow {
-	kind := bench.Kind(op)
+	kind := kindOf(op)
 	r := opRow{Op: kind.Op, Dir: kind.Dir, Shape: shapeOf(l, op), Seconds: seconds, FLOP: float64(lanes) * float64(l.OpFLOPs(op)), Bound: "products"}
 	for _, v := range traffic(op) {
 		r.Bytes += float64(lanes) * float64(s.bytes(l.Shapes[v]))

@@ -9,9 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dploda/dploda/internal/device/bench"
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cuda"
-	"github.com/dploda/dploda/internal/device/cuda/driver"
 )
 
 // speed is a work's rate. An image of fine-tuning counts all of its copies.
@@ -58,7 +57,7 @@ func speedChecks(o *options) []check {
 			for _, work := range works {
 				checks = append(checks, check{fmt.Sprintf("%s %s %d", n.name, work, lanes), func(s *testbed) (any, string, error) {
 					v, err := s.measure(n, work, lanes)
-					if tooLarge(err) {
+					if errors.Is(err, device.ErrNoRoom) {
 						return nil, fmt.Sprintf("%s %s: micro-batches of %d do not fit the GPU's memory", n.name, work, lanes), nil
 					}
 					if v == nil {
@@ -70,12 +69,6 @@ func speedChecks(o *options) []check {
 		}
 	}
 	return checks
-}
-
-func tooLarge(err error) bool {
-	const outOfMemory = 2 // CUDA_ERROR_OUT_OF_MEMORY
-	e := new(driver.Error)
-	return errors.As(err, &e) && e.Code == outOfMemory
 }
 
 func (s *testbed) measure(n net, work string, lanes int) (*speed, error) {
@@ -142,9 +135,9 @@ func (s *testbed) median(j *job, images int) (float64, int, error) {
 
 // kinds sums the ops' times by kind, the longest first, and sets Busy.
 func (v *speed) kinds(j *job, times []float64) []kindShare {
-	total, sums := 0.0, map[bench.OpTime]float64{}
+	total, sums := 0.0, map[opKind]float64{}
 	for i, op := range j.list.Ops {
-		sums[bench.Kind(op)] += times[i]
+		sums[kindOf(op)] += times[i]
 		total += times[i]
 	}
 	v.Busy = total / float64(v.MicroBatch) * j.runs * v.ImagesPerSecond

@@ -6,7 +6,6 @@ import (
 	"math"
 	"runtime"
 	"sync"
-	"time"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/numeric/optim"
@@ -227,8 +226,7 @@ func (j *job) opTimes() ([]float64, error) {
 	if !ok {
 		return nil, fmt.Errorf("this device does not time its ops")
 	}
-	began := time.Now()
-	p.Profile(func() time.Duration { return time.Since(began) })
+	p.Profile()
 	const runs = 3
 	for range runs {
 		if err := j.exe.stream.Run(); err != nil {

@@ -48,7 +48,8 @@ gpuWorkers:
     requests: {cpu: "8", memory: 16Gi}
     # A pod gets one GPU, unless a limit names a resource of NVIDIA's, such as nvidia.com/gpu: 8 or nvidia.com/mig-3g.40gb: 1.
     limits: {memory: 32Gi}
-  runtimeClassName: nvidia # "" where the cluster has no such class, and its default runtime hands GPUs over
+  # auto is nvidia, unless the cluster has no such class. Whoever may not list runtime classes must give a name, or "".
+  runtimeClassName: auto
   nodeSelector: {}
   tolerations: [{key: nvidia.com/gpu, operator: Exists, effect: NoSchedule}]
 

@@ -16,11 +16,6 @@ import (
 // declares some takes these. Which they are may then change while the job runs: machines are upgraded
 // one by one, and GPUs fail and come back.
 
-// offers reports whether a worker can compute on one of some kinds.
-func offers(m natsfleet.Member, kinds []string) bool {
-	return slices.ContainsFunc(m.Kinds(), func(kind string) bool { return slices.Contains(kinds, kind) })
-}
-
 // home is where a job belongs: on the kinds that its config names, or on the one that it began on.
 type home struct {
 	kinds    []string
@@ -41,10 +36,10 @@ func (h home) next(now []string, workers []natsfleet.Member, at time.Time) []str
 		return now
 	}
 	workers = slices.DeleteFunc(slices.Clone(workers), func(m natsfleet.Member) bool {
-		return m.Why != "" && offers(m, now) // it may join and cannot prepare the job
+		return m.Why != "" && slices.Contains(now, m.Kind) // it may join and cannot prepare the job
 	})
 	hasWorkers := func(kinds []string) bool {
-		return slices.ContainsFunc(workers, func(m natsfleet.Member) bool { return offers(m, kinds) && there(m, at) })
+		return slices.ContainsFunc(workers, func(m natsfleet.Member) bool { return slices.Contains(kinds, m.Kind) && there(m, at) })
 	}
 	better := h.declared || slices.ContainsFunc(h.kinds, choice.GPU) && !slices.ContainsFunc(now, choice.GPU)
 	switch {
@@ -68,42 +63,24 @@ func there(m natsfleet.Member, now time.Time) bool {
 	return m.Why == "" || now.Sub(m.Asked) < refusedRetry+joinTime
 }
 
-// commonKind returns the kind that a job begins on if its config names none. Of the kinds that the present
-// workers offer, it prefers a GPU, then the best in bfloat16 that all offer, then float32, which leaves no
-// worker idle. Ties go to the kind that most offer, then to the newest. It returns "" if no worker is
-// present, and is not settled while more may be about to come.
+// commonKind returns the kind that a job begins on if its config names none. Of the present workers' kinds it prefers
+// a GPU's, then the one that most have, then the newest. It returns "" if no worker is present, and is not settled
+// while more may be about to come.
 func commonKind(workers []natsfleet.Member, now time.Time) (best string, settled bool) {
-	var kinds []string
-	count, all := map[string]int{}, 0
+	rank := map[string]int{}
 	for _, m := range workers {
 		if !there(m, now) || m.Kind == "" {
 			continue
 		}
-		all++
 		settled = settled || now.Sub(m.Asked) >= gathering
-		for _, kind := range m.Kinds() {
-			kinds = append(kinds, kind)
-			count[kind]++
+		if rank[m.Kind]++; rank[m.Kind] == 1 && choice.GPU(m.Kind) {
+			rank[m.Kind] += len(workers)
+		}
+		if cmp.Or(cmp.Compare(rank[m.Kind], rank[best]), cmp.Compare(m.Kind, best)) > 0 {
+			best = m.Kind
 		}
 	}
-	if all == 0 {
-		return "", false
-	}
-	shared := slices.IndexFunc(kinds, func(kind string) bool { return choice.BFloat16(kind) && count[kind] == all })
-	rank := func(kind string) int {
-		switch {
-		case choice.GPU(kind):
-			return 3
-		case shared >= 0 && kind == kinds[shared]:
-			return 2
-		case !choice.BFloat16(kind):
-			return 1
-		}
-		return 0
-	}
-	return slices.MaxFunc(kinds, func(a, b string) int {
-		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(count[a], count[b]), cmp.Compare(a, b))
-	}), settled
+	return best, settled
 }
 
 // minBackoff is how long other workers must have been the better ones before they take over a
@@ -131,7 +108,7 @@ type place struct {
 	moved    time.Time // when others took over
 }
 
-// first returns the kinds on which the job begins: those of the waiting workers, if none offers its own.
+// first returns the kinds on which the job begins: those of the waiting workers, if none has its own.
 func (p *place) first(waiting []natsfleet.Member, at time.Time) []string {
 	if _, settled := commonKind(waiting, at); !settled {
 		return p.now
@@ -141,7 +118,7 @@ func (p *place) first(waiting []natsfleet.Member, at time.Time) []string {
 
 // due returns the kinds on which the job should be computed at this time.
 func (p *place) due(workers []natsfleet.Member, at time.Time) []string {
-	own := func(m natsfleet.Member) bool { return offers(m, p.now) }
+	own := func(m natsfleet.Member) bool { return slices.Contains(p.now, m.Kind) }
 	goesOn := slices.ContainsFunc(workers, func(m natsfleet.Member) bool { return own(m) && m.Ready })
 	if goesOn {
 		p.failures = 0

@@ -95,28 +95,12 @@ func TestWhatAJobIsComputedOn(t *testing.T) {
 	worker := func(kind string, since time.Duration, why string) natsfleet.Member {
 		return natsfleet.Member{Kind: kind, Asked: now.Add(-since), Why: why}
 	}
-	offering := func(offered ...string) (workers []natsfleet.Member) {
-		for _, kinds := range offered {
-			workers = append(workers, natsfleet.Member{Kind: strings.Fields(kinds)[0], Offered: kinds, Asked: now.Add(-time.Hour)})
-		}
-		return workers
-	}
-	const float32s = "cpu-f32-3 " + cpu
-	const zen, xeon = "cpu-bf16-1 " + float32s, "cpu-bf16-0a-1 cpu-bf16-1 " + float32s
 	for _, c := range []struct {
 		name    string
 		workers []natsfleet.Member
 		want    string
 	}{
-		{"all are upgraded", offering(float32s, float32s), "cpu-f32-3"},
-		{"one is not upgraded", offering(zen, float32s, cpu), cpu},
-		{"all have bfloat16", offering(xeon, zen), "cpu-bf16-1"},
-		{"all have a better one", offering(xeon, xeon), "cpu-bf16-0a-1"},
-		{"one has none", offering(zen, zen, float32s), "cpu-f32-3"},
-		{"the one that had none is gone", append(offering(zen), worker(cpu, time.Hour, "refused")), "cpu-bf16-1"},
-		{"most have nothing else", offering("cpu-bf16-1", "cpu-bf16-1", float32s), "cpu-f32-3"},
-		{"none has float32", offering("cpu-bf16-1", "cpu-bf16-1", "cpu-bf16-amx-1"), "cpu-bf16-1"},
-		{"a GPU beside bfloat16", offering(zen, zen, gpuKind), gpuKind},
+		{"as many are upgraded as not", []natsfleet.Member{worker("cpu-f32-3", time.Hour, ""), worker(cpu, time.Hour, "")}, "cpu-f32-3"},
 		{"nobody is there", nil, ""},
 		{"the first has just come", []natsfleet.Member{worker(cpu, time.Second, "")}, ""},
 		{"nobody else came", []natsfleet.Member{worker(cpu, gathering, "")}, cpu},
@@ -144,7 +128,6 @@ func TestWhereAJobGoesOn(t *testing.T) {
 	left := func(kind string) natsfleet.Member {
 		return natsfleet.Member{Kind: kind, Asked: now.Add(-time.Hour), Why: "refused"}
 	}
-	both := natsfleet.Member{Kind: updated, Offered: updated + " " + old, Asked: now.Add(-time.Hour)}
 	began := func(kind string) home { return home{kinds: []string{kind}} }
 	declared := home{kinds: []string{old, gpuKind}, declared: true}
 	for _, c := range []struct {
@@ -157,7 +140,6 @@ func TestWhereAJobGoesOn(t *testing.T) {
 		{"nobody is there", began(old), old, nil, old},
 		{"the last one is not updated yet", began(old), old, []natsfleet.Member{here(old), asks(updated), asks(updated)}, old},
 		{"all are updated", began(old), old, []natsfleet.Member{left(old), asks(updated), asks(updated)}, updated},
-		{"all are updated, and offer the old kind", began(old), old, []natsfleet.Member{both}, old},
 		{"one comes back as it was", began(old), updated, []natsfleet.Member{here(updated), asks(old)}, updated},
 		{"GPUs are gone", began(gpuKind), gpuKind, []natsfleet.Member{left(gpuKind), asks(old)}, old},
 		{"GPUs are gone, and others come", began(gpuKind), gpuKind, []natsfleet.Member{asks(old), asks(otherGPU)}, otherGPU},
@@ -330,33 +312,6 @@ func TestWorkersOfAnotherKindFinishAJob(t *testing.T) {
 			t.Errorf("%s lacks %s: %s", file, want, got)
 		}
 	}
-}
-
-// A worker that offers several arithmetics computes on the one that all offer.
-func TestWorkersWithDifferentOffersShareAJob(t *testing.T) {
-	t.Parallel()
-	offers := choice.Process().Kinds()
-	common := offers[len(offers)-1]
-	s := newTestSite(t)
-	s.coordinator("c1", nil)
-	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
-	s.worker("w1", "")
-	s.pretender("w2", common)
-	ready := func(kind string) (n int) {
-		for _, w := range s.status().Workers {
-			if w.State == api.WorkerReady && strings.HasPrefix(w.Kind, kind) {
-				n++
-			}
-		}
-		return n
-	}
-	s.eventually("both wait for a job", func() bool { return ready("cpu") == 2 })
-	j := s.submit(s.images(20), absolute(t, testBase), 400)
-	s.eventually("a step is planned", func() bool { return len(s.arithmetics(j.Job)) > 0 })
-	if got := s.arithmetics(j.Job); !got[common] {
-		t.Fatalf("the plans name %v", got)
-	}
-	s.eventually("both compute on "+common, func() bool { return ready(common) == 2 })
 }
 
 // TestAJobGoesOnWithOtherWorkers: its GPUs leave in the middle of it, and processors take over; when

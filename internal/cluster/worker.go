@@ -202,20 +202,13 @@ func attend(ctx context.Context, o WorkerOptions, client *api.Client, servers *s
 	if err := credentials.Probe(); err != nil {
 		return err
 	}
-	var offers []worker.Offer
-	for _, kind := range choice.Process().Kinds() {
-		offers = append(offers, worker.Offer{Kind: kind, NewTasks: func(job []byte) (map[string]worker.Task, error) {
-			return prepare(o, provider, state, kind, job)
-		}})
-	}
 	connection := worker.Dial(credentials)
 	if o.beside != nil {
 		connection = connection.Beside(o.beside)
 	}
-	last := len(offers) - 1 // the most widespread arithmetic, which also passes a server without headers
 	return worker.Run(ctx, worker.Options{
 		Connection: connection, Sessions: servers.sessions,
-		Kind: offers[last].Kind, NewTasks: offers[last].NewTasks, Better: offers[:last],
+		Kind: choice.Current().Kind(), NewTasks: func(job []byte) (map[string]worker.Task, error) { return prepare(o, provider, state, job) },
 		Version: buildinfo.Version, JoinTimeout: joinTime, Logger: o.Log, Sound: choice.Process().Check,
 		Turn: state.loop.Ping, Left: func() { state.connected.Store(false) },
 		RingListen: o.RingListen, RingAdvertise: o.RingAdvertise,
@@ -229,14 +222,14 @@ func attend(ctx context.Context, o WorkerOptions, client *api.Client, servers *s
 	})
 }
 
-// prepare makes the tasks of a job, or of the lobby, on the kind of device that the leader took.
-func prepare(o WorkerOptions, provider *tasks.Provider, state *workerState, kind string, job []byte) (map[string]worker.Task, error) {
+// prepare makes the tasks of a job, or of the lobby.
+func prepare(o WorkerOptions, provider *tasks.Provider, state *workerState, job []byte) (map[string]worker.Task, error) {
 	state.at.Store(int64(admin.PhasePrepare))
 	state.answered.Store(true)
 	state.connected.Store(true)
-	list, err := provider.NewOn(kind, job)
+	list, err := provider.New(job)
 	if err == nil && !state.told.Swap(true) {
-		o.Log.Info("this worker is part of the cluster", "device", choice.For(kind).String(), "offers", choice.Process().Kinds())
+		o.Log.Info("this worker is part of the cluster", "device", choice.Description())
 	}
 	switch {
 	case err != nil:

@@ -37,7 +37,7 @@ func (f *fleets) inTouch() bool {
 	now := time.Now()
 	kinds, movedAt := f.computedOn()
 	return now.Sub(movedAt) < refusedRetry+joinTime || slices.ContainsFunc(f.useful(), func(m natsfleet.Member) bool {
-		return m.Why == "" || there(m, now) && m.Kind != "" && !offers(m, kinds)
+		return m.Why == "" || there(m, now) && m.Kind != "" && !slices.Contains(kinds, m.Kind)
 	})
 }
 

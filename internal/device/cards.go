@@ -1,7 +1,10 @@
 package device
 
 import (
+	"cmp"
 	"errors"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -52,6 +55,28 @@ func (c cards) Fit(examples int) Device {
 	return fitted
 }
 
+// Free implements [Bounded] with the card that has most.
+func (c cards) Free() (most int64) {
+	for _, d := range c {
+		if b, ok := d.(Bounded); ok {
+			most = max(most, b.Free())
+		}
+	}
+	return most
+}
+
+// Room implements [Bounded]. All cards have the same lanes, so one with much less room than another is not waited for.
+func (c cards) Room(l *OpList) (lanes int, least int64) {
+	rooms := slices.Repeat([]int{c.Lanes()}, len(c))
+	for i, d := range c {
+		if b, ok := d.(Bounded); ok {
+			rooms[i], least = b.Room(l)
+		}
+	}
+	most := slices.Max(rooms)
+	return slices.Min(slices.DeleteFunc(rooms, func(n int) bool { return 4*n < most })), least
+}
+
 // Busy implements [Timed] with the mean of the cards.
 func (c cards) Busy() (mean time.Duration) {
 	for _, d := range c {
@@ -62,28 +87,38 @@ func (c cards) Busy() (mean time.Duration) {
 	return mean
 }
 
+// Compile does without the cards that have no room for the list, unless none has.
 func (c cards) Compile(l *OpList) (Executable, error) {
-	e := &onCards{each: make([]Executable, len(c))}
-	var g errgroup.Group
+	each, failures := make([]Executable, len(c)), make([]error, len(c))
+	var compiling sync.WaitGroup
 	for i, d := range c {
-		g.Go(func() error {
-			exe, err := d.Compile(l)
-			if err == nil {
-				e.each[i] = exe
-			}
-			return err
-		})
+		compiling.Go(func() { each[i], failures[i] = d.Compile(l) })
 	}
-	if err := g.Wait(); err != nil {
+	compiling.Wait()
+	var e onCards
+	var fault error
+	for i, err := range failures {
+		if err == nil {
+			e.each = append(e.each, each[i])
+		} else if !errors.Is(err, ErrNoRoom) {
+			fault = err
+		}
+	}
+	if fault != nil || e.each == nil {
 		e.Close()
-		return nil, err
+		return nil, cmp.Or(fault, failures[0])
 	}
-	return e, nil
+	e.turns = slices.Clone(e.each)
+	for _, exe := range e.each {
+		e.turns = append(e.turns, slices.Repeat([]Executable{exe}, max(0, exe.Memory().MostStreams-1))...)
+	}
+	return &e, nil
 }
 
 // onCards is an op list with a copy of its weights on each card.
 type onCards struct {
 	each    []Executable
+	turns   []Executable // each card once for every stream that it has room for
 	streams atomic.Int64
 }
 
@@ -103,17 +138,28 @@ func (e *onCards) SetTrainable(flat []float32) error {
 	return e.all(func(exe Executable) error { return exe.SetTrainable(flat) })
 }
 
-// NewStream takes the cards in turn.
-func (e *onCards) NewStream() (Stream, error) {
-	return e.each[int(e.streams.Add(1)-1)%len(e.each)].NewStream()
+// NewStream takes the cards in turn, and passes over one that has become full.
+func (e *onCards) NewStream() (s Stream, err error) {
+	for range e.turns {
+		if s, err = e.turns[int(e.streams.Add(1)-1)%len(e.turns)].NewStream(); !errors.Is(err, ErrNoRoom) {
+			break
+		}
+	}
+	return s, err
 }
 
 func (e *onCards) NewOptimizer(int) (Optimizer, error) {
 	return nil, errors.New("an optimizer lies on one card: compile its list for one of device.Cards")
 }
 
-// Memory returns the memory that is needed on one card.
-func (e *onCards) Memory() Memory { return e.each[0].Memory() }
+// Memory returns the memory that is needed on one card, and the streams of all.
+func (e *onCards) Memory() Memory {
+	m := e.each[0].Memory()
+	if m.MostStreams > 0 {
+		m.MostStreams = len(e.turns)
+	}
+	return m
+}
 
 // Close implements [Closer].
 func (e *onCards) Close() {

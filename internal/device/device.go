@@ -12,7 +12,10 @@
 // and weights is its own affair.
 package device
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Shape is the size of one example's value: channels, height, width. A vector
 // is {C, 1, 1}, a number {1, 1, 1}.
@@ -106,16 +109,14 @@ type Memory struct {
 	Weights           int64 // parameters in the layout of the device, once
 	ArenaPerStream    int64 // inputs, activations, gradients of activations, scratch
 	GradientPerStream int64 // gradients of parameters
-	// OneStream says that a second stream is not worth its memory: the threads share the ops of the first, see [Splitter].
-	OneStream bool
+	// MostStreams, unless 0, is how many streams have room, or are worth their memory: on a processor the
+	// threads then share the ops of fewer, see [Splitter].
+	MostStreams int
 }
 
 // Streams is how many to make, of those that [Device.Streams] gives.
 func (m Memory) Streams(ofDevice int) int {
-	if m.OneStream {
-		return 1
-	}
-	return max(1, ofDevice)
+	return max(1, min(ofDevice, cmp.Or(m.MostStreams, ofDevice)))
 }
 
 // A Stream runs an executable on one group of examples, one per lane. One
@@ -164,26 +165,8 @@ type Host interface {
 
 // A Profiler is a Stream that can time its ops.
 type Profiler interface {
-	// Profile makes Run add up the time of each op by a clock, from zero.
-	Profile(clock func() time.Duration)
+	// Profile makes Run add up the time of each op, from zero.
+	Profile()
 	// OpTimes returns what each op of the list has taken, by its position.
 	OpTimes() []time.Duration
 }
-
-// An Arithmetic is an Executable that says how it computes its ops.
-type Arithmetic interface {
-	// Algorithm names how the op at a position of the list is computed, and
-	// returns the floating-point operations of its products, for one example:
-	// for the direct algorithm those of [OpList.OpFLOPs].
-	Algorithm(position int) (name string, flops int64)
-}
-
-// A Mixed is an Executable that leaves some products to multipliers faster than float32's.
-type Mixed interface {
-	// Spared returns by how much the operations of [Arithmetic], for one example, exceed
-	// those that float32 would do in the same time, with all multipliers at their peak.
-	Spared() int64
-}
-
-// Direct names the algorithm that is an op's definition.
-const Direct = "direct"

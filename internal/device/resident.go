@@ -8,8 +8,13 @@ type Resident interface {
 	Stream
 	// SetNoise makes the following Runs see a lane's input with this noise. SetInput does not change it.
 	SetNoise(input string, lane int, n Noise) error
-	// HoldSum makes Accumulate leave the integers on the device from now on, and not add them to its sum.
-	HoldSum()
+	// HoldSum begins a sum on the device from zero, whatever an abandoned one left there. From now on Accumulate adds to
+	// that one, and not to its caller's.
+	HoldSum() error
+	// AddRounded adds RoundToEven(g·scale), within ±limit, to the sum on the device, for the gradient g of a Summed list.
+	// The streams of one card may share that sum, so all must hold and take theirs while none adds. After a gradient that
+	// is not finite the sum is of no use.
+	AddRounded(scale float64, limit int32) (finite bool, err error)
 	// TakeSum adds the integers that the device holds to sum, and wipes them there.
 	TakeSum(sum []int32) error
 	// Denoise takes one step of a sampler in each of the first len(steps) lanes. The output of the last Run is the prediction,

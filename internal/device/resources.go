@@ -1,6 +1,9 @@
 package device
 
-import "time"
+import (
+	"errors"
+	"time"
+)
 
 // A Closer is an Executable with memory that Go's collector does not count.
 type Closer interface {
@@ -28,6 +31,27 @@ type Fitter interface {
 func Fit(d Device, examples int) Device {
 	if f, ok := d.(Fitter); ok {
 		return f.Fit(examples)
+	}
+	return d
+}
+
+// ErrNoRoom says that a device's own memory is too little.
+var ErrNoRoom = errors.New("too little memory")
+
+// A Bounded is a Device with memory of its own.
+type Bounded interface {
+	// Free is how many bytes of it nobody holds.
+	Free() int64
+	// Room returns how many lanes suit the free memory, and the fewest bytes with which the list runs at all. The list
+	// must not mix lanes.
+	Room(l *OpList) (lanes int, least int64)
+}
+
+// Within fits a device to the memory that is free for a list.
+func Within(d Device, l *OpList) Device {
+	if b, ok := d.(Bounded); ok {
+		lanes, _ := b.Room(l)
+		return Fit(d, lanes)
 	}
 	return d
 }

@@ -101,7 +101,7 @@ func (a *Autoencoder) newHalf(dev device.Device, threads int, latent device.Shap
 	case a.Config.Attention:
 		most = min(most, attendedSide)
 	}
-	h := &half{rows: newAxis(latent.H, most), columns: newAxis(latent.W, most), in: in, out: out, lanes: dev.Lanes()}
+	h := &half{rows: newAxis(latent.H, most), columns: newAxis(latent.W, most), in: in, out: out}
 	h.down, h.across = h.rows.weights(out.scale), h.columns.weights(out.scale)
 	g := newGraph(a.Config)
 	y := build(g, g.B.Input(tileInput, h.tile(in)))
@@ -111,11 +111,13 @@ func (a *Autoencoder) newHalf(dev device.Device, threads int, latent device.Shap
 	if err != nil {
 		return nil, err
 	}
+	dev = device.Within(dev, list)
+	h.lanes = dev.Lanes()
 	if h.exe, err = dev.Compile(list); err != nil {
 		return nil, err
 	}
 	onEach := max(1, int(mostMemory/max(1, h.exe.Memory().ArenaPerStream)))
-	streams := max(1, min(dev.Streams(threads), len(device.Cards(dev))*onEach))
+	streams := max(1, min(h.exe.Memory().Streams(dev.Streams(threads)), len(device.Cards(dev))*onEach))
 	h.streams, h.threads = make(chan device.Stream, streams), device.NewThreads(threads, streams)
 	for range streams {
 		h.streams <- nil

@@ -122,13 +122,13 @@ func TestStableDiffusionsAutoencoderFitsAGPU(t *testing.T) {
 		g.B.Output(tileOutput, build(g, g.B.Input(tileInput, input)))
 		list, err := g.B.Forward()
 		must(t, err)
-		onGPU, err := cuda.LeastMemory(list, cuda.Options{Precision: cuda.BFloat16, Lanes: choice.DefaultBatch})
+		onGPU, err := cuda.LeastMemory(list, cuda.SIMT)
 		must(t, err)
 		exe, err := cpu.New().Compile(list)
 		must(t, err)
 		onProcessor := exe.Memory().Weights + exe.Memory().ArenaPerStream
 		t.Logf("from %v: %d MB of a GPU, %d MB of a processor", input, onGPU/1e6, onProcessor/1e6)
-		if onGPU > 6e9 { // what fine-tuning leaves of 24 GB
+		if onGPU > 3e9 { // what the denoiser leaves of 8 GB
 			t.Error("that is too much")
 		}
 	}

@@ -15,6 +15,8 @@ func TestNoImageAsksForGPUs(t *testing.T) {
 	for _, file := range []string{"Dockerfile", "release/Dockerfile"} {
 		if text := string(read(t, file)); strings.Contains(text, "NVIDIA_VISIBLE_DEVICES") || !strings.Contains(text, "XDG_RUNTIME_DIR=/run/dploda") {
 			t.Errorf("%s names GPUs, or has its locks where no other container sees them", file)
+		} else if !strings.Contains(text, "ENV LD_LIBRARY_PATH=/usr/local/nvidia/lib64\n") {
+			t.Errorf("%s finds no driver on GKE", file)
 		}
 	}
 }
@@ -71,6 +73,22 @@ func TestAPodGetsTheGPUsThatItNames(t *testing.T) {
 		}
 		if slices.Sort(got); fmt.Sprint(got) != want {
 			t.Errorf("%v gives %v", limits, got)
+		}
+	}
+}
+
+// TestThePodsAskForARuntimeClassThatExists puts a cluster's answers in the place of the chart's lookup.
+func TestThePodsAskForARuntimeClassThatExists(t *testing.T) {
+	for answer, want := range map[string]bool{
+		`{}`: true, `{"items": []}`: false, `{"items": [{"metadata": {"name": "gvisor"}}]}`: false, `{"items": [{"metadata": {"name": "nvidia"}}]}`: true,
+	} {
+		c := loadChart(t)
+		for _, file := range c.Templates {
+			file.Data = []byte(strings.Replace(string(file.Data), `lookup "node.k8s.io/v1" "RuntimeClass" "" ""`, fmt.Sprintf("fromJson %q", answer), 1))
+		}
+		files, err := rendered(c, map[string]any{"data": map[string]any{"claim": "c"}, "gpuWorkers": map[string]any{"count": 1}})
+		if got := strings.Contains(fmt.Sprint(files), `runtimeClassName: "nvidia"`); err != nil || got != want {
+			t.Errorf("with the classes %s, the pods ask for nvidia: %v (%v)", answer, got, err)
 		}
 	}
 }

@@ -2,8 +2,7 @@ package main
 
 import "fmt"
 
-// peaks writes loops of independent multiply-adds in registers and a chain of
-// additions, as for the other targets.
+// peaks writes loops of independent multiply-adds in registers, as for the other targets.
 func (t *arm64) peaks() {
 	for _, n := range []int{8, 12, 16, 24} {
 		t.open("peak", fmt.Sprintf("peak%d", n), key{cols: n})
@@ -20,14 +19,4 @@ func (t *arm64) peaks() {
 		t.next("R1", "loop")
 		t.end()
 	}
-	t.open("chain", "chain", key{})
-	t.p("MOVD $0, R2")
-	t.p("MOVD $1, R3")
-	t.field("peakArgs", "iterations", "R1")
-	t.label("loop")
-	for range 64 {
-		t.p("ADD R3, R2")
-	}
-	t.next("R1", "loop")
-	t.end()
 }

@@ -38,10 +38,6 @@ func outputs(dir string) (map[string][]byte, error) {
 		t.emit()
 		files["kernel_"+t.file+"_amd64.s"] = append(t.text(), t.table(t.file+"Kernels", "kernels", order)...)
 	}
-	for _, t := range pairTargets {
-		t.emit()
-		files["kernel_"+t.file+"_amd64.s"] = append(t.text(), t.table(t.file+"Kernels", "pairKernels", order)...)
-	}
 	neon.emit()
 	files["kernel_neon_arm64.s"] = append(neon.text(), neon.table("neonKernels", "kernels", order)...)
 	return files, nil
@@ -75,7 +71,6 @@ func (t *target) emit() {
 	}
 	t.peaks()
 	if t == avx2 {
-		t.chain() // of any level's machine
 		t.strassen()
 	}
 }

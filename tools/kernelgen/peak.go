@@ -34,20 +34,3 @@ func (t *target) peaks() {
 
 // peakUnroll is how often an iteration adds to each sum.
 const peakUnroll = 2
-
-// chain writes a chain of additions, each of which needs the one before: one
-// cycle each, by which the clock is measured. Both operands are registers, for
-// some processors add a constant in no time.
-func (t *target) chain() {
-	t.open("chain", "chain", key{})
-	t.p("XORQ AX, AX")
-	t.p("MOVQ $1, BX")
-	t.p("MOVQ peakArgs_iterations(DI), CX")
-	t.label("loop")
-	for range 64 {
-		t.p("ADDQ BX, AX")
-	}
-	t.p("DECQ CX")
-	t.p("JNZ loop")
-	t.end()
-}

@@ -16,7 +16,16 @@ enableServiceLinks: false
 {{- with .Values.imagePullSecrets }}
 imagePullSecrets: {{ toJson . }}
 {{- end }}
-{{- with .pods.runtimeClassName }}
+{{- $class := .pods.runtimeClassName }}
+{{- if eq (toString $class) "auto" }}
+{{- $classes := lookup "node.k8s.io/v1" "RuntimeClass" "" "" }}
+{{- /* helm template asks no cluster, and gets an empty answer. */}}
+{{- $class = ternary "nvidia" "" (empty $classes) }}
+{{- range $classes.items }}
+{{- if eq .metadata.name "nvidia" }}{{ $class = "nvidia" }}{{ end }}
+{{- end }}
+{{- end }}
+{{- with $class }}
 runtimeClassName: {{ quote . }}
 {{- end }}
 {{- with .pods.nodeSelector }}

@@ -6,20 +6,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// processorTime says that the clocks below tell processors' time.
+// processorTime says that ProcessTime is the processors' time.
 const processorTime = true
 
-// threadTime is the processor time of this thread, whose goroutine must be
-// locked to it.
-func threadTime() time.Duration { return clock(unix.CLOCK_THREAD_CPUTIME_ID) }
-
 // ProcessTime is the processor time of all threads.
-func ProcessTime() time.Duration { return clock(unix.CLOCK_PROCESS_CPUTIME_ID) }
-
-func clock(id int32) time.Duration {
+func ProcessTime() time.Duration {
 	var t unix.Timespec
-	if err := unix.ClockGettime(id, &t); err != nil {
-		panic(err) // these clocks always exist
+	if err := unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &t); err != nil {
+		panic(err) // this clock always exists
 	}
 	return time.Duration(t.Nano())
 }

@@ -1,7 +1,9 @@
+// Package bench times a workload, for forecasts and for dividing steps among workers.
 package bench
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/dploda/dploda/internal/device"
@@ -17,7 +19,7 @@ func Rate(ctx context.Context, s *device.Workload, threads int, atLeast time.Dur
 	start, cpu := time.Now(), ProcessTime()
 	for first := true; len(steps) == 0 || time.Since(start) < atLeast; first = false {
 		begin := time.Now()
-		if err := s.Whole(ctx); err != nil {
+		if err := s.Run(ctx); err != nil {
 			return 0, 0, err
 		}
 		took := time.Since(begin)
@@ -30,5 +32,6 @@ func Rate(ctx context.Context, s *device.Workload, threads int, atLeast time.Dur
 	if busy = 1; processorTime {
 		busy = (ProcessTime() - cpu).Seconds() / (time.Since(start).Seconds() * float64(threads))
 	}
-	return float64(s.Images) / median(steps).Seconds(), busy, nil
+	slices.Sort(steps)
+	return float64(s.Images) / steps[len(steps)/2].Seconds(), busy, nil
 }

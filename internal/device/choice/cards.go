@@ -26,56 +26,61 @@ type card struct {
 	driver.GPU
 	device    device.Device
 	precision string
+	free      int64 // bytes of its memory, when it was opened
 	slower    error // why it is not the default precision, where none was named
 }
 
-// openCards joins the chosen GPUs that pass the self-check as the same device type, so that they give the bits
+// openCards joins the fastest of the chosen GPUs that pass the self-check as one device type, so that they give the bits
 // of one. It fails only if there is none.
 func (c Choice) openCards(machine gpus) (*Device, error) {
 	all, err := machine.list()
 	if err != nil {
 		return nil, err
 	}
-	chosen, idle, err := c.among(all)
+	chosen, err := c.among(all)
 	if err != nil {
 		return nil, err
 	}
-	cards, failures := make([]card, len(chosen)), make([]error, len(chosen))
-	var opening sync.WaitGroup
-	for i, g := range chosen {
-		opening.Go(func() { cards[i], failures[i] = c.checked(machine, g, len(chosen) > 1) })
-	}
-	opening.Wait()
-	votes, kind := map[string]float64{}, ""
-	for i, one := range cards {
-		if failures[i] != nil {
-			continue
-		}
-		own := one.device.Kind()
-		if votes[own]++; one.slower != nil {
-			votes[own] -= 0.5 // matrix units decide a tie
-		}
-		if votes[own] > votes[kind] {
-			kind = own
-		}
-	}
 	var taken []card
-	for i, one := range cards {
-		switch {
-		case failures[i] != nil:
-			idle = append(idle, fmt.Sprintf("GPU %d is left out: %v", chosen[i].Ordinal, failures[i]))
-		case one.device.Kind() != kind:
-			idle = append(idle, fmt.Sprintf("GPU %d is left out: it computes as %s, and not as %s", one.Ordinal, one.device.Kind(), kind))
-		default:
-			taken = append(taken, one)
+	var failure error
+	why := map[int]string{} // a GPU is left out, by its number
+	for _, group := range c.architectures(chosen) {
+		if taken != nil && c.peak(group) <= worth(taken) {
+			break
+		}
+		cards, failures := make([]card, len(group)), make([]error, len(group))
+		var opening sync.WaitGroup
+		for i, g := range group {
+			opening.Go(func() { cards[i], failures[i] = c.checked(machine, g, len(chosen) > 1) })
+		}
+		opening.Wait()
+		ofKind := map[string][]card{}
+		for i, one := range cards {
+			if failure = cmp.Or(failure, failures[i]); failures[i] != nil {
+				why[group[i].Ordinal] = failures[i].Error()
+				continue
+			}
+			kind := one.device.Kind()
+			if ofKind[kind] = append(ofKind[kind], one); taken == nil || worth(ofKind[kind]) >= worth(taken) {
+				taken = ofKind[kind]
+			}
 		}
 	}
 	if taken == nil {
-		return nil, failures[0]
+		return nil, failure
 	}
 	c.remaining = ""
-	d := &Device{Choice: c, Idle: idle}
+	d := &Device{Choice: c}
 	d.take(taken)
+	for _, g := range chosen {
+		if g.Fault != nil {
+			why[g.Ordinal] = g.Fault.Error()
+		}
+		if !slices.ContainsFunc(taken, func(one card) bool { return one.Ordinal == g.Ordinal }) {
+			other := fmt.Sprintf("it would round differently from %s, and is slower or has less memory free", describe(taken...))
+			d.Idle = append(d.Idle, fmt.Sprintf("GPU %d is left out: %s", g.Ordinal, cmp.Or(why[g.Ordinal], other)))
+		}
+	}
 	return d, nil
 }
 
@@ -107,49 +112,42 @@ func describe(cards ...card) string {
 	return "GPUs " + ordinals(cards) + ", " + cards[0].Name
 }
 
-// among returns the GPUs that the choice names. If it names none, these are all of the architecture
-// that has the most multiprocessors together, and idle tells of the others.
-func (c Choice) among(all []driver.GPU) (chosen []driver.GPU, idle []string, _ error) {
+// among returns the GPUs that the choice names, or else all.
+func (c Choice) among(all []driver.GPU) (chosen []driver.GPU, _ error) {
 	if c.remaining != "" { // the numbers change when a GPU vanishes
 		all = slices.DeleteFunc(all, func(g driver.GPU) bool { return !slices.Contains(strings.Split(c.remaining, ","), g.UUID) })
 		c.gpus = ""
 	}
-	architecture := func(g driver.GPU) string { return fmt.Sprintf("%d.%d", g.Major, g.Minor) }
-	if c.gpus != "" {
-		for number := range strings.SplitSeq(c.gpus, ",") {
-			n, _ := strconv.Atoi(number) // Parse has read it
-			if n >= len(all) {
-				return nil, nil, fmt.Errorf("there is no GPU %d; this machine has %d", n, len(all))
-			}
-			if chosen = append(chosen, all[n]); architecture(all[n]) != architecture(chosen[0]) {
-				return nil, nil, fmt.Errorf("GPUs %d and %d have the compute capabilities %s and %s, and would round differently: choose GPUs of one, or give each a worker of a cluster",
-					chosen[0].Ordinal, n, architecture(chosen[0]), architecture(all[n]))
-			}
-		}
-		return chosen, nil, nil
-	}
 	if len(all) == 0 {
-		return nil, nil, errors.New("the NVIDIA driver finds no GPU")
+		return nil, errors.New("the NVIDIA driver finds no GPU")
 	}
-	size := map[string]int{}
-	for _, g := range all {
-		size[architecture(g)] += g.Multiprocessors
+	if c.gpus == "" {
+		return all, nil
 	}
-	best := architecture(slices.MaxFunc(all, func(a, b driver.GPU) int { return cmp.Compare(size[architecture(a)], size[architecture(b)]) }))
-	for _, g := range all {
-		if architecture(g) == best {
-			chosen = append(chosen, g)
-		} else {
-			idle = append(idle, fmt.Sprintf("GPU %d is left out: it has the compute capability %s, and would round differently from those of %s", g.Ordinal, architecture(g), best))
+	for number := range strings.SplitSeq(c.gpus, ",") {
+		n, _ := strconv.Atoi(number) // Parse has read it
+		if n >= len(all) {
+			return nil, fmt.Errorf("there is no GPU %d; this machine has %d", n, len(all))
 		}
+		chosen = append(chosen, all[n])
 	}
-	return chosen, idle, nil
+	if groups := c.architectures(slices.DeleteFunc(slices.Clone(chosen), func(g driver.GPU) bool { return g.Fault != nil })); len(groups) > 1 {
+		a, b := groups[0][0], groups[1][0]
+		return nil, fmt.Errorf("GPUs %d and %d have the compute capabilities %d.%d and %d.%d, and would round differently: choose GPUs of one, or give each a worker of a cluster",
+			a.Ordinal, b.Ordinal, a.Major, a.Minor, b.Major, b.Minor)
+	}
+	return chosen, nil
 }
 
 // checked opens a GPU that passes the self-check. Where no precision was named and the matrix
 // units are missing or fail, it does without them. needed says that the process has other uses for its GPUs if this fails.
 func (c Choice) checked(machine gpus, g driver.GPU, needed bool) (card, error) {
-	if c.precision != "" {
+	switch {
+	case g.Fault != nil:
+		return card{}, g.Fault
+	case g.Exclusive && c.sharing:
+		return card{}, fmt.Errorf("GPU %d serves one process at a time, and is left to the workers", g.Ordinal)
+	case c.precision != "":
 		if needed && machine.try != nil {
 			if err := machine.try(c, g.Ordinal); err != nil {
 				return card{}, err
@@ -159,7 +157,10 @@ func (c Choice) checked(machine gpus, g driver.GPU, needed bool) (card, error) {
 		if err != nil {
 			return card{}, err
 		}
-		opened := card{GPU: g, device: dev, precision: c.precision}
+		opened := card{GPU: g, device: dev, precision: c.precision, free: g.Memory}
+		if b, ok := dev.(device.Bounded); ok {
+			opened.free = b.Free()
+		}
 		return opened, opened.check()
 	}
 	c.precision = defaultPrecision
@@ -178,6 +179,14 @@ func (c Choice) checked(machine gpus, g driver.GPU, needed bool) (card, error) {
 	}
 	return card{}, fmt.Errorf("%w; in %s: %w", fast, fallbackPrecision, err)
 }
+
+// Exclusive reports whether a GPU of d serves one process at a time, so that no other can use it while this one lives.
+func (d *Device) Exclusive() bool {
+	return slices.ContainsFunc(d.cards, func(c card) bool { return c.Exclusive })
+}
+
+// Precision is that of d's GPUs, or "".
+func (d *Device) Precision() string { return d.Choice.precision }
 
 // Part is the device of one of some workers on this machine. They divide the GPUs, and share
 // one where they are more.

@@ -1,6 +1,7 @@
 package choice
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -50,6 +51,65 @@ func TestAllSoundGPUsOfOneTypeAreTaken(t *testing.T) {
 	})
 	if d, err := parse(t, "cuda").open(machine); err != nil || d.Choice.gpus != "1,2" {
 		t.Errorf("beside a GPU of another device type: %v, %v", d, err)
+	}
+}
+
+// held is a GPU of which other programs hold some memory.
+type held struct {
+	renamed
+	free int64
+}
+
+func (h held) Free() int64                      { return h.free }
+func (h held) Room(*device.OpList) (int, int64) { return h.Lanes(), 0 }
+
+func TestAutoTakesTheFastestUsableGroup(t *testing.T) {
+	model := func(name string, capability, multiprocessors, mhz int, memory int64) driver.GPU {
+		return driver.GPU{Name: name, Major: capability / 10, Minor: capability % 10, Multiprocessors: multiprocessors, ClockKHz: 1000 * mhz, Memory: memory}
+	}
+	as := func(state string, g driver.GPU) driver.GPU {
+		g.UUID, g.Exclusive = state, state == "exclusive"
+		return g
+	}
+	h100, a100, v100 := model("H100", 90, 132, 1980, 80e9), model("A100", 80, 108, 1410, 40e9), model("V100", 70, 80, 1530, 32e9)
+	t4, p40 := model("T4", 75, 40, 1590, 16e9), model("P40", 61, 30, 1531, 24e9)
+	rtx3050, rtx3060, rtx4090 := model("GeForce RTX 3050", 86, 20, 1777, 4e9), model("GeForce RTX 3060", 86, 28, 1777, 12e9), model("GeForce RTX 4090", 89, 128, 2520, 24e9)
+	for name, c := range map[string]struct {
+		gpus []driver.GPU
+		want string
+	}{
+		"an H100 beside two V100s":      {[]driver.GPU{v100, v100, h100}, "2"},
+		"an A100 beside three T4s":      {[]driver.GPU{t4, a100, t4, t4}, "1"},
+		"an RTX 3060 beside a P40":      {[]driver.GPU{p40, rtx3060}, "1"},
+		"three RTX 4090 beside an A100": {[]driver.GPU{a100, rtx4090, rtx4090, rtx4090}, "1,2,3"},
+		"a small card beside a V100":    {[]driver.GPU{rtx3050, v100}, "1"},
+		"a small card alone":            {[]driver.GPU{rtx3050}, "0"},
+		"the fastest is busy":           {[]driver.GPU{as("busy", h100), a100}, "1"},
+		"the fastest is taken":          {[]driver.GPU{as("taken", h100), t4}, "1"},
+		"one cannot be described":       {[]driver.GPU{t4, {Fault: errors.New("it has fallen off the bus")}, t4}, "0,2"},
+		"exclusive mode":                {[]driver.GPU{as("exclusive", t4)}, "0"},
+	} {
+		for i := range c.gpus {
+			c.gpus[i].Ordinal = i
+		}
+		machine := gpus{list: func() ([]driver.GPU, error) { return c.gpus, nil }, open: func(choice Choice, ordinal int) (device.Device, error) {
+			g := c.gpus[ordinal]
+			if g.UUID == "taken" || g.Major < 7 || g.Major == 7 && choice.precision != fallbackPrecision {
+				return nil, errors.New("it cannot be opened")
+			}
+			if g.UUID == "busy" {
+				g.Memory /= 10
+			}
+			return held{renamed{cpu.New(), "cuda-" + g.Name}, g.Memory}, nil
+		}}
+		d, err := Choice{}.open(machine)
+		if err != nil || d.Choice.gpus != c.want || len(d.cards)+len(d.Idle) != len(c.gpus) || d.Exclusive() != c.gpus[0].Exclusive {
+			t.Errorf("%s: %v, %v; want GPUs %s", name, d, err, c.want)
+		} else if d.Exclusive() {
+			if d, err = (Choice{}).Sharing().open(machine); err != nil || d.Beside() {
+				t.Errorf("%s: a coordinator takes %v, %v", name, d, err)
+			}
+		}
 	}
 }
 

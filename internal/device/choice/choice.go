@@ -16,10 +16,11 @@ import (
 
 // Choice is what --device says. The zero value is "auto".
 type Choice struct {
-	name      string // "", cpu, cpu-bf16, cpu-i16, a device type, or cuda
+	name      string // "", cpu, cpu-i16, a device type, or cuda
 	gpus      string // their numbers, with commas; "": all
 	remaining string // after a restart, the UUIDs of the GPUs that take their place
 	restarts  int
+	sharing   bool   // see Sharing
 	batch     int    // examples of a micro-batch
 	precision string // of products; "": the fastest that passes the self-check
 }
@@ -34,13 +35,13 @@ const (
 	maxBatch = 4096
 )
 
-// Parse reads "auto", "cpu", "cpu-bf16", "cpu-i16", a processor's kind such as "cpu-f32-4", "cuda", "cuda:1"
+// Parse reads "auto", "cpu", "cpu-i16", a processor's kind such as "cpu-f32-4", "cuda", "cuda:1"
 // or "cuda:0,1,batch=512,precision=f32". The text "" is "auto". Its errors are one clause that follows the text.
 func Parse(text string) (Choice, error) {
 	first, rest, options := strings.Cut(text, ",")
 	name, ordinal, numbered := strings.Cut(first, ":")
 	switch {
-	case name == "" || name == "auto" || name == "cpu" || name == bfloat16 || name == integers || processorKind.MatchString(name):
+	case name == "" || name == "auto" || name == "cpu" || name == integers || processorKind.MatchString(name):
 		if numbered || options || name == "" && text != "" {
 			return Choice{}, fmt.Errorf("only cuda takes a number and options, for example cuda:0,batch=256,precision=bf16")
 		}
@@ -49,7 +50,7 @@ func Parse(text string) (Choice, error) {
 		}
 		return Choice{name: name}, nil
 	case name != "cuda":
-		return Choice{}, fmt.Errorf("choose auto, cpu, cpu-bf16, cpu-i16, a device type such as cpu-f32-4, cuda for all GPUs, or some of them as in cuda:0,1")
+		return Choice{}, fmt.Errorf("choose auto, cpu, cpu-i16, a device type such as cpu-f32-4, cuda for all GPUs, or some of them as in cuda:0,1")
 	}
 	c := Choice{name: "cuda", batch: DefaultBatch}
 	var words, numbers []string
@@ -107,6 +108,13 @@ func (c Choice) String() string {
 		text += ",precision=" + c.precision
 	}
 	return text
+}
+
+// Sharing is the choice of a process that has little to compute, such as a coordinator: unless a GPU was asked for, it
+// takes none that it would keep from a worker.
+func (c Choice) Sharing() Choice {
+	c.sharing = c.name == ""
+	return c
 }
 
 // Device is one that is open, and stays so until the process ends.

@@ -14,7 +14,7 @@ import (
 
 func TestParse(t *testing.T) {
 	for text, want := range map[string]string{
-		"": "auto", "auto": "auto", "cpu": "cpu", "cpu-bf16": "cpu-bf16", "cpu-f32-2": "cpu-f32-2", "cpu-bf16-amx-1": "cpu-bf16-amx-1",
+		"": "auto", "auto": "auto", "cpu": "cpu", "cpu-i16": "cpu-i16", "cpu-f32-2": "cpu-f32-2", "cpu-bf16-amx-1": "cpu-bf16-amx-1",
 		"cuda":                            "cuda,batch=256",
 		"cuda:2,0,batch=8":                "cuda:2,0,batch=8",
 		"cuda:0,1":                        "cuda:0,1,batch=256",
@@ -37,10 +37,10 @@ func TestParse(t *testing.T) {
 		"cuda,batch":                      "!must be 1 to 4096, not \"\"",
 		"cuda,batch=1,batch=2":            "!batch is given twice",
 		"cuda,precision=fp16":             "!precision must be bf16, f32 or f32-simt, not \"fp16\"",
-		"gpu":                             "!choose auto, cpu, cpu-bf16",
-		"CPU":                             "!choose auto, cpu, cpu-bf16",
-		"cpu-f16":                         "!choose auto, cpu, cpu-bf16",
-		"cpu-bf16,batch=3":                "!only cuda takes a number and options",
+		"gpu":                             "!choose auto, cpu, cpu-i16",
+		"CPU":                             "!choose auto, cpu, cpu-i16",
+		"cpu-f16":                         "!choose auto, cpu, cpu-i16",
+		"cpu-i16,batch=3":                 "!only cuda takes a number and options",
 		"cpu:0":                           "!only cuda takes a number and options",
 		"auto,batch=3":                    "!only cuda takes a number and options",
 		",batch=3":                        "!only cuda takes a number and options",
@@ -129,7 +129,7 @@ func (e roundingExecutable) SetParam(name string, values []float32) error {
 func fakeGPUs(n int, open func(Choice, int) (device.Device, error)) gpus {
 	return gpus{open: open, list: func() (all []driver.GPU, _ error) {
 		for i := range n {
-			all = append(all, driver.GPU{Ordinal: i, Name: "Fake 100", UUID: "u" + strconv.Itoa(i), Major: 9, Multiprocessors: 100})
+			all = append(all, driver.GPU{Ordinal: i, Name: "Fake 100", UUID: "u" + strconv.Itoa(i), Memory: 80e9, Major: 9, Multiprocessors: 100})
 		}
 		return all, nil
 	}}

@@ -1,7 +1,6 @@
 package choice
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -16,13 +15,10 @@ import (
 // them: new work on one machine takes the first in float32, if there is one, because that gives
 // the same bits everywhere; work that was begun, and a cluster's job, take their own.
 
-// bfloat16 chooses all of a processor's kinds that multiply in 16 bits.
-const bfloat16 = "cpu-bf16"
-
 // integers chooses the kinds that multiply frozen weights in int16.
 const integers = "cpu-i16"
 
-// processorKind matches those of all machines and versions.
+// processorKind matches those of all machines and versions. Stored files may name one in bfloat16, which is no longer offered.
 var processorKind = regexp.MustCompile(`^cpu-(f32|i16|bf16(-[0-9a-z]+)*)-[1-9][0-9]*$`)
 
 // firstGPUKind matches those of the first version, whose names have none.
@@ -35,13 +31,10 @@ func GPU(kind string) bool { return strings.HasPrefix(kind, "cuda-") }
 func Float32(kind string) bool { return strings.HasPrefix(kind, "cpu-f32-") }
 
 // Successor returns the device type that computes in the place of a stored or configured one: the
-// same, or the present version of its arithmetic.
+// same, or the present version of its arithmetic. Float32 takes the place of bfloat16 on processors.
 func Successor(kind string) string {
-	switch {
-	case slices.Contains([]string{"cpu-f32-1", "cpu-f32-2", "cpu-f32-3"}, kind):
+	if slices.Contains([]string{"cpu-f32-1", "cpu-f32-2", "cpu-f32-3"}, kind) || strings.HasPrefix(kind, "cpu-bf16-") {
 		return cpu.New().Kind()
-	case BFloat16(kind) && strings.HasSuffix(kind, "-1"):
-		return strings.TrimSuffix(kind, "1") + "2"
 	}
 	return firstGPUKind.ReplaceAllString(kind, "$1-v2-$2")
 }
@@ -57,14 +50,11 @@ func Named(kind string) string {
 // Drawing returns the device type on which d draws the images of an adapter that names one, or none.
 // Float32 is no reason to leave a GPU.
 func (d *Device) Drawing(named string) string {
-	if BFloat16(named) || isInt16(named) {
+	if isInt16(named) {
 		return Successor(named)
 	}
 	return d.Kind()
 }
-
-// BFloat16 reports whether a kind is that of a processor which multiplies in bfloat16.
-func BFloat16(kind string) bool { return strings.HasPrefix(kind, bfloat16+"-") }
 
 func isInt16(kind string) bool { return strings.HasPrefix(kind, integers+"-") }
 
@@ -78,12 +68,12 @@ func Lanes(kind string) (int, error) {
 	if n, err := strconv.Atoi(kind[strings.LastIndex(kind, "-")+1:]); err == nil && GPU(kind) && n >= 1 && n <= maxBatch {
 		return n, nil
 	}
-	return 0, fmt.Errorf("%q is no device type that this version of dploda knows; it knows those of processors, such as %s and cpu-bf16-2, and of GPUs, such as cuda-sm90a-bf16-v2-256", kind, processor.Kind())
+	return 0, fmt.Errorf("%q is no device type that this version of dploda knows; it knows those of processors, such as %s, and of GPUs, such as cuda-sm90a-bf16-v2-256", kind, processor.Kind())
 }
 
 // allowed returns the offered processor types that the choice permits, the fastest first.
 func (c Choice) allowed(offered []string) (kinds []string) {
-	for _, family := range []string{integers, bfloat16, "cpu-f32"} {
+	for _, family := range []string{integers, "cpu-f32"} {
 		whole := c.name == family || c.name == "" || c.name == "cpu" && family == "cpu-f32"
 		for _, kind := range offered {
 			if strings.HasPrefix(kind, family+"-") && (whole || Successor(c.name) == kind) {
@@ -97,10 +87,7 @@ func (c Choice) allowed(offered []string) (kinds []string) {
 // processor opens a processor that offers these kinds.
 func (c Choice) processor(offered []string) (*Device, error) {
 	kinds := c.allowed(offered)
-	switch {
-	case kinds == nil && c.name == bfloat16:
-		return nil, errors.New("this processor has no instructions for bfloat16 (AVX512_BF16 or AMX); choose cpu, which computes in float32")
-	case kinds == nil:
+	if kinds == nil {
 		return nil, fmt.Errorf("this processor does not compute as %s; choose one of %s", c.name, strings.Join(offered, ", "))
 	}
 	dev, err := cpu.OfKind(kinds[max(0, slices.IndexFunc(kinds, Float32))])
@@ -111,15 +98,6 @@ func (c Choice) processor(offered []string) (*Device, error) {
 		c.name = "cpu" // another process is not to look for a GPU
 	}
 	return &Device{Device: dev, Choice: Choice{name: c.name}, name: kernel.Level(), allowed: kinds}, nil
-}
-
-// Kinds returns the device types that a cluster's worker offers, the fastest first. It offers int16 only if that was
-// chosen, since it is less exact than the others.
-func (d *Device) Kinds() []string {
-	if !slices.Contains(d.allowed, d.Kind()) || isInt16(d.Kind()) {
-		return []string{d.Kind()}
-	}
-	return slices.DeleteFunc(slices.Clone(d.allowed), isInt16)
 }
 
 // For is the device for work that belongs on a kind: the processor as that kind, where it has it

@@ -18,33 +18,16 @@ func parse(t *testing.T, text string) Choice {
 	return c
 }
 
-// TestWhatAChoiceAllows of a processor with all instructions: the fastest first, and last the one
-// that coordinators of every version know.
+// TestWhatAChoiceAllows of a processor with all instructions. A stored type in bfloat16 goes on in float32.
 func TestWhatAChoiceAllows(t *testing.T) {
-	offered := []string{"cpu-f32-4", "cpu-bf16-amx-2", "cpu-bf16-2", "cpu-i16-1"}
+	offered := []string{"cpu-f32-4", "cpu-i16-1"}
 	for text, want := range map[string]string{
-		"auto": "cpu-i16-1 cpu-bf16-amx-2 cpu-bf16-2 cpu-f32-4", "cpu": "cpu-f32-4", "cpu-bf16": "cpu-bf16-amx-2 cpu-bf16-2",
-		"cpu-f32-2": "cpu-f32-4", "cpu-bf16-1": "cpu-bf16-2", "cpu-bf16-2": "cpu-bf16-2", "cpu-i16": "cpu-i16-1", "cpu-f32-5": "", "cuda": "",
+		"auto": "cpu-i16-1 cpu-f32-4", "cpu": "cpu-f32-4", "cpu-f32-2": "cpu-f32-4", "cpu-bf16-1": "cpu-f32-4", "cpu-bf16-amx-5e1f09c2-2": "cpu-f32-4",
+		"cpu-i16": "cpu-i16-1", "cpu-f32-5": "", "cuda": "",
 	} {
 		if got := strings.Join(parse(t, text).allowed(offered), " "); got != want {
 			t.Errorf("%s: %q, want %q", text, got, want)
 		}
-	}
-}
-
-// TestAProcessorWithoutBFloat16 refuses it, and takes float32 unasked even if it has both.
-func TestAProcessorWithoutBFloat16(t *testing.T) {
-	float32s := CPU().Kinds()
-	for text, want := range map[string]string{
-		"cpu-bf16": "no instructions for bfloat16 (AVX512_BF16 or AMX); choose cpu", "cpu-bf16-2": "does not compute as cpu-bf16-2; choose one of " + float32s[0],
-	} {
-		if _, err := parse(t, text).processor(float32s); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %q", text, err, want)
-		}
-	}
-	d, err := Choice{}.processor(append(slices.Clone(float32s), "cpu-bf16-2"))
-	if err != nil || d.Kind() != cpu.New().Kind() || d.Kinds()[0] != "cpu-bf16-2" {
-		t.Errorf("auto is %v, %v", d, err)
 	}
 }
 
@@ -55,10 +38,10 @@ func TestInt16IsAskedFor(t *testing.T) {
 		t.Skip("this processor has no int16 kind")
 	}
 	auto, err := Choice{}.processor(cpu.Kinds())
-	if err != nil || auto.Kind() != cpu.New().Kind() || slices.Contains(auto.Kinds(), kind) || auto.For(kind).Kind() != kind {
+	if err != nil || auto.Kind() != cpu.New().Kind() || auto.For(kind).Kind() != kind {
 		t.Errorf("auto is %v, %v", auto, err)
 	}
-	if d, err := parse(t, "cpu-i16").Open(); err != nil || !slices.Equal(d.Kinds(), []string{kind}) {
+	if d, err := parse(t, "cpu-i16").Open(); err != nil || d.Kind() != kind {
 		t.Errorf("cpu-i16 is %v, %v", d, err)
 	}
 }
@@ -92,9 +75,6 @@ func TestWorkKeepsItsKind(t *testing.T) {
 		if again, err := parse(t, For(c.began).Choice.String()).open(gpu); err != nil || again.Kind() != c.want {
 			t.Errorf("%s, begun on %q: a worker process opens %v, %v", c.text, c.began, again, err)
 		}
-		if d.Beside() && !slices.Equal(d.Kinds(), []string{gpuKind}) {
-			t.Errorf("%s: a worker with a GPU offers %v", c.text, d.Kinds())
-		}
 	}
 }
 
@@ -105,11 +85,11 @@ type renamed struct {
 
 func (r renamed) Kind() string { return r.kind }
 
-// TestAGPUDrawsWhatFloat32Trained, as fast as it can; bfloat16 is asked for by name.
+// TestAGPUDrawsWhatFloat32Trained, as fast as it can; int16 is asked for by name.
 func TestAGPUDrawsWhatFloat32Trained(t *testing.T) {
 	const kind = "cuda-sm90-bf16-v2-26"
 	gpu := &Device{Device: renamed{cpu.New(), kind}}
-	for named, want := range map[string]string{"": kind, "cpu-f32-4": kind, "cpu-bf16-2": "cpu-bf16-2", "cpu-i16-1": "cpu-i16-1"} {
+	for named, want := range map[string]string{"": kind, "cpu-f32-4": kind, "cpu-bf16-2": kind, "cpu-i16-1": "cpu-i16-1"} {
 		if got := gpu.Drawing(named); got != want {
 			t.Errorf("an adapter that names %q is drawn on %s, want %s", named, got, want)
 		}

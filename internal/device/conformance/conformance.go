@@ -32,10 +32,8 @@ var Float32 = Tolerances{Forward: 3e-5, Gradient: 1e-4}
 // measurement: the worst of the suite are 0.032 forward and 0.051 in gradients.
 var BFloat16 = Tolerances{Forward: 0.05, Gradient: 0.08}
 
-// BFloat16Products is for devices that store float32 and round the factors of some
-// products to bfloat16. The bars are by measurement: the worst of the suite are 0.024
-// forward, 0.0045 in gradients and 0.0004 in their sum.
-var BFloat16Products = Tolerances{Forward: 0.04, Gradient: 0.01, Summed: 0.001}
+// Int16 is for devices that store float32 and round the factors of some products to 16-bit integers.
+var Int16 = Tolerances{Forward: 0.04, Gradient: 0.01, Summed: 0.001}
 
 // summedTolerance is for the same numbers added in another order, which every device
 // does in float32.

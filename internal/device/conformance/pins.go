@@ -33,10 +33,7 @@ func pinned(t *testing.T, kind, name string, check func(T)) {
 		return
 	}
 	path := filepath.Join("testdata", "bits", kind+".txt")
-	pins, err := os.ReadFile(path)
-	if err != nil && strings.HasPrefix(kind, "cpu-bf16-") { // processors that round in ways of their own cannot all be listed
-		return
-	}
+	pins, _ := os.ReadFile(path) // a new type has no file yet, and is told its lines
 	switch line := fmt.Sprintf("%.6x %s\n", r.hash.Sum(nil), name); {
 	case strings.Contains(string(pins), line):
 	case strings.Contains(string(pins), " "+name+"\n"):

@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"math"
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
@@ -101,7 +102,26 @@ func (s *residentStream) Denoise(input, output string, steps []device.DenoisingS
 	return nil
 }
 
-func (s *residentStream) HoldSum() { s.holds = true }
+func (s *residentStream) HoldSum() error {
+	s.holds = true
+	clear(s.sum)
+	return nil
+}
+
+func (s *residentStream) AddRounded(scale float64, limit int32) (finite bool, err error) {
+	gradient, most := make([]float32, len(s.sum)), float64(limit)
+	if err := s.AddGradient(gradient); err != nil {
+		return false, err
+	}
+	for i, g := range gradient {
+		v := float64(g) * scale
+		if math.IsNaN(v) || math.IsInf(v, 0) {
+			return false, nil
+		}
+		s.sum[i] += int32(math.RoundToEven(min(max(v, -most), most)))
+	}
+	return true, nil
+}
 
 func (s *residentStream) Accumulate(n int, scale []float64, limitSq uint64, sum []int32, kept []bool) error {
 	if s.holds {

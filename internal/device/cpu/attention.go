@@ -52,6 +52,16 @@ func (l *layout) head(s *stream, head, d int) []float32 { return l.interior(s)[h
 
 func attentionScale(d int) float32 { return float32(1 / math.Sqrt(float64(d))) }
 
+// multiply writes or adds a lane product of a and b to dst.
+type multiply func(s *stream, dst, a, b []float32, add bool)
+
+func laneProduct(spec *kernel.ProductSpec) multiply {
+	return func(s *stream, dst, a, b []float32, add bool) {
+		part := spec.Part(s.share)
+		kernel.LaneProduct(dst, a, b, &part, add)
+	}
+}
+
 // probabilities computes P = softmax(qᵀk/√d) of one head.
 type probabilities struct {
 	q, k, p *layout
@@ -66,7 +76,7 @@ func (c *compiler) probabilities(q, k, p device.Value, heads int, keep, causal b
 	r := &probabilities{q: c.layout(q), k: c.layout(k), p: c.layout(p), keep: keep, causal: causal}
 	r.d = r.q.C / heads
 	r.scale = attentionScale(r.d)
-	r.scores = c.product(scores(r.p, r.q, r.k, r.d), heads)
+	r.scores = laneProduct(scores(r.p, r.q, r.k, r.d))
 	return r
 }
 
@@ -96,7 +106,7 @@ func (r *probabilities) compute(s *stream, head int) []float32 {
 func (c *compiler) attention(o *device.Attention) step {
 	p := c.probabilities(o.Q, o.K, o.P, o.Heads, o.Keep, o.Causal)
 	y, v := c.layout(o.Y), c.layout(o.V)
-	mix := c.product(rowsTimes(p.p, v, y, p.d), o.Heads)
+	mix := laneProduct(rowsTimes(p.p, v, y, p.d))
 	return func(s *stream) {
 		for h := range o.Heads {
 			mix(s, y.head(s, h, p.d), p.compute(s, h), v.head(s, h, p.d), false)
@@ -107,16 +117,16 @@ func (c *compiler) attention(o *device.Attention) step {
 func (c *compiler) attentionBackward(o *device.AttentionBackward) step {
 	p := c.probabilities(o.Q, o.K, o.P, o.Heads, o.Keep, o.Causal)
 	dy, v, dp := c.layout(o.DY), c.layout(o.V), c.layout(o.DP)
-	toScores := c.product(scores(dp, dy, v, p.d), o.Heads)
+	toScores := laneProduct(scores(dp, dy, v, p.d))
 	var dq, dk, dv *gradientProduct
 	if o.DQ != device.NoValue {
-		dq = &gradientProduct{c.product(rowsTimes(dp, p.k, c.layout(o.DQ), p.d), o.Heads), p.k, c.layout(o.DQ), o.AddQ}
+		dq = &gradientProduct{laneProduct(rowsTimes(dp, p.k, c.layout(o.DQ), p.d)), p.k, c.layout(o.DQ), o.AddQ}
 	}
 	if o.DK != device.NoValue {
-		dk = &gradientProduct{c.product(columnsTimes(dp, p.q, c.layout(o.DK), p.d), o.Heads), p.q, c.layout(o.DK), o.AddK}
+		dk = &gradientProduct{laneProduct(columnsTimes(dp, p.q, c.layout(o.DK), p.d)), p.q, c.layout(o.DK), o.AddK}
 	}
 	if o.DV != device.NoValue {
-		dv = &gradientProduct{c.product(columnsTimes(p.p, dy, c.layout(o.DV), p.d), o.Heads), dy, c.layout(o.DV), o.AddV}
+		dv = &gradientProduct{laneProduct(columnsTimes(p.p, dy, c.layout(o.DV), p.d)), dy, c.layout(o.DV), o.AddV}
 	}
 	return func(s *stream) {
 		for h := range o.Heads {

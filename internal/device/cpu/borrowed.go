@@ -30,9 +30,6 @@ func (c *compiler) blockedLinear(y, x *layout, w, bias device.ParamID, transpose
 	l := kernel.BlockedLinear{In: x.C, Out: y.C, H: y.H, W: y.W, Transposed: transposed}
 	weights, offsets := c.unpacked(w), c.raw(bias)
 	c.scratch = max(c.scratch, l.ScratchLen())
-	if l.Strassen() {
-		c.executed[c.origin(c.op)] = algorithm{strassenName, 2 * l.Products()}
-	}
 	return func(s *stream) { l.Run(y.view(s), x.view(s), weights(s), offsets.of(s), s.scratch, add, s.share) }
 }
 
@@ -44,11 +41,11 @@ func (c *compiler) blockedTiles(o *tiledConvolution, cin, cout int, plane *layou
 	for _, l := range o.layers {
 		weights = append(weights, c.unpacked(l.w))
 	}
-	return tiles{conv.Tiling, func(s *stream, results []kernel.TiledResult, inputs []kernel.TiledInput) {
+	return func(s *stream, results []kernel.TiledResult, inputs []kernel.TiledInput) {
 		layers := make([]kernel.TiledLayer, len(o.layers))
 		for i, l := range o.layers {
 			layers[i] = kernel.TiledLayer{TiledPart: l.TiledPart, W: weights[i](s)}
 		}
 		conv.Run(results, inputs, layers, s.scratch, s.share)
-	}}
+	}
 }

@@ -1,7 +1,6 @@
 package cpu
 
 import (
-	"maps"
 	"math"
 	"slices"
 	"testing"
@@ -55,7 +54,7 @@ func TestBorrowedWeights(t *testing.T) {
 		return slices.Clone(s.gradient)
 	}
 	packed, borrowed := readyStream(t, blocksList(t, false)), readyStream(t, blocksList(t, true))
-	if !slices.ContainsFunc(slices.Collect(maps.Values(borrowed.executable.executed)), func(a algorithm) bool { return a.name == strassenName }) {
+	if !(kernel.BlockedLinear{In: 320, Out: 512, H: 9, W: 8}).Strassen() {
 		t.Error("no layer is large enough for Strassen's algorithm")
 	}
 	want, got := gradient(packed, 1), gradient(borrowed, 1)

@@ -33,15 +33,11 @@ type compiler struct {
 	store     weightStore
 	byExample map[device.Value]kernel.Attention // see chooseAttentions
 	steps     steps
-	ops       []int             // the origin of each step
-	op        int               // that is being compiled
-	executed  map[int]algorithm // by origin, unless the op is computed as it is defined
-	pairs     pairUse
 }
 
 // newCompiler lays out the values of r, which is a rewriting of l.
 func newCompiler(l *device.OpList, r *rewriting, a arithmetic) (*compiler, error) {
-	c := &compiler{arithmetic: a, list: r, spans: r.Spans(), executed: r.executed}
+	c := &compiler{arithmetic: a, list: r, spans: r.Spans()}
 	c.store = weightStore{params: r.params, uses: make([][]packedUse, len(r.params)), borrowed: map[device.ParamID][]float32{}}
 	halos := halos(&r.OpList)
 	r.shareHalos(halos)
@@ -141,12 +137,11 @@ func (c *compiler) layout(v device.Value) *layout { return c.layouts[v] }
 
 // compile appends the steps of op i.
 func (c *compiler) compile(i int, op device.Op) error {
-	c.op = i
 	s := c.step(op)
 	if s == nil {
 		return fmt.Errorf("cpu: no kernel for the op %T", op)
 	}
-	c.add(c.split(op, s))
+	c.steps = append(c.steps, c.split(op, s))
 	c.clearHalos(i)
 	return nil
 }
@@ -159,18 +154,10 @@ func (c *compiler) clearHalos(i int) {
 			continue
 		}
 		if l := c.layout(v); l.halo != (halo{}) {
-			c.add(l.clearHalo)
+			c.steps = append(c.steps, l.clearHalo)
 		}
 	}
 }
-
-// add appends a step of the op that is being compiled.
-func (c *compiler) add(s step) {
-	c.steps, c.ops = append(c.steps, s), append(c.ops, c.origin(c.op))
-}
-
-// origin is the position of op i in the list that the caller gave.
-func (c *compiler) origin(i int) int { return c.list.origins[c.list.Ops[i]] }
 
 func (c *compiler) step(op device.Op) step {
 	if s := c.tokenStep(op); s != nil {

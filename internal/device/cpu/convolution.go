@@ -95,6 +95,18 @@ func inputTaps(x *layout, k [2]int, c device.Conv) (taps []int32, base int) {
 	return taps, x.pixel(-c.Top, -c.Left)
 }
 
+// convolve writes or adds a direct convolution of x to dst.
+type convolve func(s *stream, dst, x, bias []float32, add bool)
+
+// direct compiles a direct convolution, whose weights have the order p.
+func (c *compiler) direct(g kernel.ConvGeometry, p packing) convolve {
+	spec, w := kernel.NewConvSpec(g), c.pack(p)
+	return func(s *stream, dst, x, bias []float32, add bool) {
+		part := spec.Part(s.share)
+		kernel.Conv(dst, x, w.of(s), bias, &part, add)
+	}
+}
+
 func (c *compiler) convolution(o *device.Convolution) step {
 	x, y := c.layout(o.X), c.layout(o.Y)
 	if c.list.isBlockedLinear(o.W, o.Kernel, o.Conv) {
@@ -214,7 +226,7 @@ func (c *compiler) weightGradients(o *device.ConvolutionWeights) (out steps) {
 				spec.DstT = append(spec.DstT, int32((i*len(taps)+t)*lanes))
 			}
 		}
-		product := c.product(spec, 1)
+		product := laneProduct(spec)
 		out = append(out, c.parameterGradient(o.W, first*each, n*each, func(s *stream, dst []float32, fresh bool) {
 			product(s, dst, dy.buffer(s), x.buffer(s), !fresh)
 		}))

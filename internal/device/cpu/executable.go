@@ -13,10 +13,7 @@ import (
 type executable struct {
 	list     *device.OpList
 	steps    []step
-	ops      []int // the op of each step
-	executed map[int]algorithm
 	joined   []joinedWeights
-	pairs    pairUse
 	layouts  []*layout
 	inputs   map[string]*layout
 	staged   []stagedInput
@@ -37,10 +34,10 @@ type executable struct {
 func (c *compiler) executable(l *device.OpList) *executable {
 	joined := c.joinedWeights() // which take room in the store
 	e := &executable{
-		list: l, steps: c.steps, ops: c.ops, executed: c.executed, joined: joined, layouts: c.layouts, store: c.store,
+		list: l, steps: c.steps, joined: joined, layouts: c.layouts, store: c.store,
 		inputs: map[string]*layout{}, outputs: map[string]*layout{},
 		params: map[string]device.ParamID{}, indexes: map[string]int{},
-		arena: c.arena, persist: c.inputs, scratch: c.scratch + c.pairs.scratch, pairs: c.pairs,
+		arena: c.arena, persist: c.inputs, scratch: c.scratch,
 	}
 	for _, in := range c.list.Inputs {
 		e.inputs[in.Name] = c.layout(in.Value)
@@ -154,10 +151,13 @@ const largeArena = 256 << 20
 
 func (e *executable) Memory() device.Memory {
 	const float = 4
-	return device.Memory{
+	m := device.Memory{
 		Weights:           float * int64(len(e.store.data)),
 		ArenaPerStream:    float * int64(e.arena+e.scratch),
 		GradientPerStream: float * int64(e.gradient),
-		OneStream:         e.list.Borrows && float*int64(e.arena) > largeArena,
 	}
+	if e.list.Borrows && float*int64(e.arena) > largeArena {
+		m.MostStreams = 1
+	}
+	return m
 }

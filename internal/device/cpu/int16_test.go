@@ -23,10 +23,30 @@ func adaptedNet(n conformance.Net) device.Value {
 	return n.MSE(y, n.Input("target", n.Shape(y)), n.Input("weight", device.Shape{C: 1, H: 1, W: 1}))
 }
 
+// allTrained makes every parameter trainable.
+type allTrained struct{ conformance.Net }
+
+func (n allTrained) Param(name string, _ bool, dims ...int) device.ParamID {
+	return n.Net.Param(name, true, dims...)
+}
+
+func adaptedList(t *testing.T, trainAll bool) *device.OpList {
+	b := device.NewBuilder()
+	var n conformance.Net = b
+	if trainAll {
+		n = allTrained{b}
+	}
+	l, err := b.Gradient(adaptedNet(n), device.PerExample)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
+
 func TestInt16Conformance(t *testing.T) {
-	conformance.Check(t, processor{int16Kind}, conformance.Case{Name: "adapted", Build: adaptedNet}, conformance.BFloat16Products)
+	conformance.Check(t, processor{int16Kind}, conformance.Case{Name: "adapted", Build: adaptedNet}, conformance.Int16)
 	if testtier.Full(t) && kernel.HasInt16() {
-		conformance.RunWithin(t, processor{int16Kind}, conformance.BFloat16Products)
+		conformance.RunWithin(t, processor{int16Kind}, conformance.Int16)
 	}
 }
 
@@ -39,14 +59,10 @@ func TestInt16GoldenBits(t *testing.T) {
 		}
 		return bitsHash(s.gradient)
 	}
-	if l := wideList(t); bits(processor{int16Kind}, l) != bits(New(), l) {
+	if l := adaptedList(t, true); bits(processor{int16Kind}, l) != bits(New(), l) {
 		t.Error("trained weights are quantized")
 	}
-	b := device.NewBuilder()
-	l, err := b.Gradient(adaptedNet(b), device.PerExample)
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := adaptedList(t, false)
 	before, exact := kernel.Level(), bits(New(), l)
 	for _, level := range slices.Concat(kernel.Levels(), []string{before}) {
 		if err := kernel.Use(level); err != nil {

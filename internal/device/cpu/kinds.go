@@ -2,7 +2,6 @@ package cpu
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -16,8 +15,6 @@ type arithmetic struct {
 	kind string
 	// int16 makes frozen convolutions by Winograd's transforms multiply in 16-bit integers.
 	int16 bool
-	// bf16 takes the products that it makes faster; nil if all are in float32.
-	bf16 *kernel.Multiplier
 }
 
 var (
@@ -25,46 +22,16 @@ var (
 	int16Kind   = arithmetic{kind: "cpu-i16-1", int16: true}
 )
 
-// bfloat16Kind returns the arithmetic of a multiplier. Processors that round in a way of their own
-// have device types of their own.
-func bfloat16Kind(m kernel.Multiplier) arithmetic {
-	name := "cpu-bf16-"
-	if m.Tiles {
-		name += "amx-"
-	}
-	if m.Fingerprint != "" {
-		name += m.Fingerprint + "-"
-	}
-	return arithmetic{kind: name + "2", bf16: &m}
-}
-
-// emulationVariable, set to emulated, offers cpu-bf16-2 without the processor's instructions.
-const emulationVariable = "DPLODA_CPU_BF16"
-
-// CheckEnvironment reports a value of DPLODA_CPU or DPLODA_CPU_BF16 that cannot be honoured.
+// CheckEnvironment reports a value of DPLODA_CPU that cannot be honoured.
 // Compile refuses it too: no program computes on what was not asked for.
-func CheckEnvironment() error {
-	if v := os.Getenv(emulationVariable); v != "" && v != "emulated" {
-		return fmt.Errorf("%s is %q: set it to emulated, or leave it out", emulationVariable, v)
-	}
-	return kernel.CheckEnvironment()
-}
+func CheckEnvironment() error { return kernel.CheckEnvironment() }
 
-// offered lists the arithmetics of this machine: that of float32, then those of bfloat16,
-// the fastest first, then that of int16.
+// offered lists the arithmetics of this machine, that of float32 first.
 func offered() []arithmetic {
-	multipliers := kernel.Multipliers()
-	if os.Getenv(emulationVariable) != "" {
-		multipliers = []kernel.Multiplier{kernel.Emulation()}
-	}
-	kinds := []arithmetic{float32Kind}
-	for _, m := range multipliers {
-		kinds = append(kinds, bfloat16Kind(m))
-	}
 	if kernel.HasInt16() {
-		kinds = append(kinds, int16Kind)
+		return []arithmetic{float32Kind, int16Kind}
 	}
-	return kinds
+	return []arithmetic{float32Kind}
 }
 
 // Kinds lists what [OfKind] takes on this machine, the kind of [New] first.

@@ -99,7 +99,6 @@ func (r *rewriting) join(a selfAttention) {
 		if j, ok := joined[w]; ok {
 			r.replace(op, change(j)...)
 		} else if w == a.k.W || w == a.v.W {
-			r.executed[r.origins[op]] = algorithm{name: joinedName}
 			r.replace(op)
 		}
 	}

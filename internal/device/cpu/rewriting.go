@@ -11,10 +11,8 @@ import (
 // becomes depends on the list and the kind alone, for it decides about bits.
 type rewriting struct {
 	device.OpList
-	origins   map[device.Op]int // the op of the caller's list that is charged an op's time
-	executed  map[int]algorithm // by origin
-	params    []device.Param    // the caller's, then those of joined layers
-	gradients int               // coordinates of the trainable ones
+	params    []device.Param // the caller's, then those of joined layers
+	gradients int            // coordinates of the trainable ones
 	joined    []joinedLayer
 	parts     map[device.Value]part
 }
@@ -22,25 +20,21 @@ type rewriting struct {
 // newRewriting returns a rewriting that has changed nothing yet.
 func newRewriting(l *device.OpList) *rewriting {
 	r := &rewriting{
-		OpList: *l, origins: map[device.Op]int{}, executed: map[int]algorithm{},
-		params: slices.Clone(l.Params()), gradients: l.Trainable(), parts: map[device.Value]part{},
+		OpList: *l, params: slices.Clone(l.Params()), gradients: l.Trainable(), parts: map[device.Value]part{},
 	}
 	r.Ops, r.Shapes = slices.Clone(l.Ops), slices.Clone(l.Shapes)
-	for i, op := range l.Ops {
-		r.origins[op] = i
-	}
 	return r
 }
 
 func rewrite(l *device.OpList, a arithmetic) *rewriting {
 	r := newRewriting(l)
 	r.joinProjections()
-	r.tileConvolutions(a)
+	r.tileConvolutions()
 	r.tileGradients()
 	r.absorbSums()
 	r.findParts()
 	r.keepScores()
-	if !a.int16Dense() {
+	if !a.int16 {
 		r.fuseCovariances()
 	}
 	r.joinTokenwise()
@@ -49,9 +43,6 @@ func rewrite(l *device.OpList, a arithmetic) *rewriting {
 
 // replace puts some ops, or none, in the place of one. The caller's ops are never changed.
 func (r *rewriting) replace(old device.Op, ops ...device.Op) {
-	for _, op := range ops {
-		r.origins[op] = r.origins[old]
-	}
 	i := slices.Index(r.Ops, old)
 	r.Ops = slices.Replace(r.Ops, i, i+1, ops...)
 }

@@ -11,9 +11,8 @@ const leastShare = 1536
 // splittable reports whether the step of an op computes no more than its stream's share. Shares
 // write different results, each by the operations of the whole op.
 func (c *compiler) splittable(op device.Op) bool {
-	direct := c.bf16 == nil
 	switch o := op.(type) {
-	case *tiledConvolution, *tokenwise, *device.GroupNorm, *device.Dense, *device.SelfAttention, *device.SelfAttentionBackward,
+	case *tiledConvolution, *tokenwise, *device.Convolution, *device.GroupNorm, *device.Dense, *device.SelfAttention, *device.SelfAttentionBackward,
 		*device.ChannelNorm, *device.ChannelNormBackward, *device.GEGLU, *device.GEGLUBackward:
 		return true
 	case *device.Attention:
@@ -22,15 +21,13 @@ func (c *compiler) splittable(op device.Op) bool {
 		return c.byExample[o.P].Blocked
 	case *device.GroupNormBackward:
 		return c.list.Mode != device.Summed
-	case *device.Convolution:
-		return direct || c.list.isBlockedLinear(o.W, o.Kernel, o.Conv)
 	case *device.ConvolutionData:
 		if c.list.isBlockedLinear(o.W, o.Kernel, o.Conv) {
 			return true
 		}
-		return direct && o.Conv.Stride <= min(o.Kernel[0], o.Kernel[1]) // or DX is cleared first
+		return o.Conv.Stride <= min(o.Kernel[0], o.Kernel[1]) // or DX is cleared first
 	case *device.ConvolutionWeights:
-		return direct && c.list.Mode == device.PerExample && o.Bias == device.NoParam
+		return c.list.Mode == device.PerExample && o.Bias == device.NoParam
 	}
 	return false
 }

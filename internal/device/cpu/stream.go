@@ -23,7 +23,6 @@ type stream struct {
 	transposed *layout      // the output that examples holds
 	examples   []float32
 	tiled      tiledOperands
-	profile    *profile // nil unless someone asked
 }
 
 func checkLane(lane int) error {
@@ -79,10 +78,6 @@ func (s *stream) Run() error {
 		in.value.loadAll(s, in.examples.buffer(s), in.examples.example)
 	}
 	defer s.team.stop()
-	if s.profile != nil {
-		s.profile.run(s)
-		return nil
-	}
 	for _, f := range s.executable.steps {
 		f(s)
 	}

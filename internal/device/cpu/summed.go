@@ -51,7 +51,6 @@ func (c *compiler) tiledGradient(o *tiledGradient) step {
 	x, dy, w, bias := c.layout(o.X), c.layout(o.DY), c.summed(o.W), c.summed(o.Bias)
 	gradient := kernel.NewTiledGradient(x.C, dy.C, dy.H, dy.W)
 	c.scratch = max(c.scratch, gradient.ScratchLen())
-	c.executed[c.origin(c.op)] = algorithm{tiledName, 2 * gradient.Products() * int64(x.C*dy.C)}
 	return func(s *stream) { gradient.Run(w(s), bias(s), dy.view(s), o.input().in(s, x), s.scratch) }
 }
 

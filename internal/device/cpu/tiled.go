@@ -41,8 +41,7 @@ type tiledResult struct {
 }
 
 type tiledLayer struct {
-	w      device.ParamID
-	origin int
+	w device.ParamID
 	kernel.TiledPart
 }
 
@@ -65,13 +64,13 @@ func (o *tiledConvolution) Writes() (values []device.Value) {
 
 // tileConvolutions makes tiledConvolutions of the ops that are faster so. An adapter's first
 // convolution goes with the one that it adapts, next to it in the list, and is little else.
-func (r *rewriting) tileConvolutions(a arithmetic) {
+func (r *rewriting) tileConvolutions() {
 	pays := func(o *tiledConvolution) bool {
 		x, y := r.Shapes[o.inputs[0].value], r.Shapes[o.results[0].y]
 		if r.borrows(o.layers[0].w) {
 			return kernel.BlockedPays(x.C, y.C, y.H, y.W)
 		}
-		return kernel.TilingPays(x.C, y.C, y.H, y.W) && !a.amxPays(x, y)
+		return kernel.TilingPays(x.C, y.C, y.H, y.W)
 	}
 	for i := 0; i < len(r.Ops); i++ {
 		o := r.tiled(i)
@@ -86,7 +85,6 @@ func (r *rewriting) tileConvolutions(a arithmetic) {
 		}
 		if pays(o) {
 			r.replace(r.Ops[i], o)
-			r.origins[o] = o.layers[0].origin
 		}
 	}
 }
@@ -102,7 +100,7 @@ func (r *rewriting) tiled(i int) *tiledConvolution {
 			result.addend = y
 		}
 		part := kernel.TiledPart{Cout: r.Shapes[y].C, Cin: r.Shapes[x.value].C, Backward: backward}
-		return &tiledConvolution{[]tiledInput{x}, []tiledResult{result}, []tiledLayer{{w, r.origins[r.Ops[i]], part}}}
+		return &tiledConvolution{[]tiledInput{x}, []tiledResult{result}, []tiledLayer{{w, part}}}
 	}
 	switch o := r.Ops[i].(type) {
 	case *device.Convolution:
@@ -148,9 +146,6 @@ func (c *compiler) tiledConvolution(o *tiledConvolution) step {
 		cin, cout = max(cin, l.Column+l.Cin), max(cout, l.Row+l.Cout)
 	}
 	conv := compile(o, cin, cout, c.layout(o.results[0].y))
-	for _, l := range o.layers {
-		c.executed[l.origin] = algorithm{tiledName, 2 * conv.Products() * int64(l.Cin*l.Cout)}
-	}
 	var biases []weights
 	for _, y := range o.results {
 		biases = append(biases, c.raw(y.bias))
@@ -172,7 +167,7 @@ func (c *compiler) tiledConvolution(o *tiledConvolution) step {
 				View: view(s, y.y), Channels: layouts[y.y].C, Bias: biases[i].of(s), Vector: view(s, y.vector), Addend: view(s, y.addend),
 			})
 		}
-		conv.run(s, results, inputs)
+		conv(s, results, inputs)
 	}
 }
 
@@ -183,10 +178,7 @@ type tiledOperands struct {
 }
 
 // tiles computes a tiledConvolution with its weights.
-type tiles struct {
-	*kernel.Tiling
-	run func(*stream, []kernel.TiledResult, []kernel.TiledInput)
-}
+type tiles func(*stream, []kernel.TiledResult, []kernel.TiledInput)
 
 func (c *compiler) packedTiles(o *tiledConvolution, cin, cout int, plane *layout) tiles {
 	l := o.layers[0]
@@ -199,9 +191,9 @@ func (c *compiler) packedTiles(o *tiledConvolution, cin, cout int, plane *layout
 	for _, l := range o.layers {
 		c.store.use(packing{param: l.w, tiled: conv, part: l.TiledPart}, w)
 	}
-	return tiles{conv.Tiling, func(s *stream, results []kernel.TiledResult, inputs []kernel.TiledInput) {
+	return func(s *stream, results []kernel.TiledResult, inputs []kernel.TiledInput) {
 		conv.Run(results, inputs, w.of(s), s.scratch, s.share)
-	}}
+	}
 }
 
 // transformable reports whether Winograd's transforms apply to a convolution.

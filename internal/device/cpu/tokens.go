@@ -83,12 +83,9 @@ func eachPatch(s *stream, tokens, image *layout, size, skip int, f func(e kernel
 	}
 }
 
-// int16Dense includes bfloat16: its processors have VNNI, which is as fast as their pairs and more exact.
-func (a arithmetic) int16Dense() bool { return a.int16 || a.bf16 != nil }
-
 func (c *compiler) dense(o *device.Dense) step {
 	y, x := c.layout(o.Y), c.layout(o.X)
-	d := kernel.Dense{In: x.C / o.Tokens, Out: y.C / o.Tokens, Int16: c.int16Dense()}
+	d := kernel.Dense{In: x.C / o.Tokens, Out: y.C / o.Tokens, Int16: c.int16}
 	w, bias, addend := c.store.reserve(packing{param: o.W, dense: d, transposed: o.Transposed}, d.PackedLen()), c.raw(o.Bias), &layout{}
 	if o.Addend != device.NoValue {
 		addend = c.layout(o.Addend)

@@ -13,19 +13,11 @@ type packing struct {
 	cout, cin, kernel int
 	taps              []int32 // kernel positions; nil for the values as they are
 	transposed        bool
-	pairs             bool             // see [kernel.PackPairs]
 	tiled             kernel.TiledConv // with a Tiling, the parameter is a part of its weights
 	part              kernel.TiledPart
 	dense             kernel.Dense     // unless zero, the parameter is its weights
 	int8              kernel.Int8Dense // likewise
 	columns           []int            // unless nil, only this one of each row is kept
-}
-
-func (p *packing) len() int {
-	if p.pairs {
-		return kernel.PackedPairsLen(p.cout, p.cin, len(p.taps))
-	}
-	return kernel.PackedLen(p.cout, p.cin, len(p.taps))
 }
 
 // weightStore holds every parameter in each of the orders that the list's
@@ -59,7 +51,7 @@ func (w weights) in(store []float32) []float32 {
 
 // pack reserves room for an order of weights; equal orders share it.
 func (c *compiler) pack(p packing) weights {
-	return c.store.reserve(p, p.len())
+	return c.store.reserve(p, kernel.PackedLen(p.cout, p.cin, len(p.taps)))
 }
 
 // raw reserves room for a parameter as it is.
@@ -113,8 +105,6 @@ func (w *weightStore) pack(p device.ParamID, values []float32) {
 			for row, column := range u.columns {
 				dst[row] = values[row*(len(values)/len(dst))+column]
 			}
-		case u.pairs:
-			kernel.PackPairs(dst, values, u.cout, u.cin, u.taps, u.kernel, u.transposed)
 		case u.taps == nil:
 			copy(dst, values)
 		default:

@@ -13,7 +13,6 @@ import (
 	"runtime"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cuda/driver"
@@ -64,8 +63,7 @@ type gpu struct {
 	groups  bool  // wide products run by groups of warps
 	wrong   error // why not, where the GPU has them
 	busy    *busyClock
-	kernels *sync.Map     // of kernel, by name
-	streams *atomic.Int64 // bytes that this process's streams take
+	kernels *sync.Map // of kernel, by name
 }
 
 // New opens a GPU. It stays open until the process ends.
@@ -80,7 +78,10 @@ func New(t *driver.Table, o Options) (device.Device, error) {
 	if o.GPU < 0 || o.GPU >= len(all) {
 		return nil, fmt.Errorf("cuda: there is no GPU %d; this machine has %d", o.GPU, len(all))
 	}
-	d := &gpu{Options: o, batch: o.Lanes, driver: t, about: all[o.GPU], kernels: new(sync.Map), streams: new(atomic.Int64), busy: new(busyClock)}
+	if err := all[o.GPU].Fault; err != nil {
+		return nil, err
+	}
+	d := &gpu{Options: o, batch: o.Lanes, driver: t, about: all[o.GPU], kernels: new(sync.Map), busy: new(busyClock)}
 	switch has := Precisions(d.about); {
 	case has == nil:
 		return nil, fmt.Errorf("cuda: %s has compute capability %d.%d; 7.0 or newer is needed", d.about.Name, d.about.Major, d.about.Minor)
@@ -122,10 +123,13 @@ func (d *gpu) Kind() string {
 
 func (d *gpu) Lanes() int { return d.batch }
 
-// Fit implements [device.Fitter]. Lanes come in eights, so that passes and the parts of sums can divide them.
+// Fitted lanes are a multiple of fewestLanes, so that passes and the parts of sums can divide them.
+const fewestLanes = 8
+
+// Fit implements [device.Fitter].
 func (d *gpu) Fit(examples int) device.Device {
 	fitted := *d
-	fitted.batch = min(d.batch, (max(examples, 1)+7)/8*8)
+	fitted.batch = min(d.batch, (max(examples, 1)+fewestLanes-1)/fewestLanes*fewestLanes)
 	return &fitted
 }
 

@@ -27,7 +27,7 @@ func (s *stream) openDenoising() error {
 		return err
 	}
 	size := int64(s.executable.outgoing) // enough for any output
-	kept, err := s.allocate(2 * size)
+	kept, err := s.held.allocate(2 * size)
 	if err == nil {
 		s.denoising = &denoising{steps, kept, kept + driver.Address(size)}
 	}

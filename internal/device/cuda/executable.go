@@ -14,16 +14,18 @@ import (
 // executable is a compiled list. Only the parameters change after Compile.
 type executable struct {
 	*gpu
-	list     *device.OpList
-	plans    []*compiler // the fewest passes first
-	planned  int64       // bytes of the plan that had room when the list was compiled
-	store    weightStore
-	inputs   map[string]slot
-	indexes  map[string]slot
-	noises   map[string]slot // by input
-	outputs  map[string]slot
-	incoming int // bytes of all inputs, indexes and noises of all lanes
-	outgoing int // bytes of all outputs of all lanes
+	list    *device.OpList
+	plans   []*compiler // the fewest passes first
+	planned int64       // bytes of the plan that had room when the list was compiled
+	// mostStreams had room then.
+	mostStreams int
+	store       weightStore
+	inputs      map[string]slot
+	indexes     map[string]slot
+	noises      map[string]slot // by input
+	outputs     map[string]slot
+	incoming    int // bytes of all inputs, indexes and noises of all lanes
+	outgoing    int // bytes of all outputs of all lanes
 
 	weights   driver.Address
 	order     driver.Address // the flat coordinate of each number of a stream's gradient
@@ -31,6 +33,9 @@ type executable struct {
 	set       []bool // by parameter
 	names     map[string]device.ParamID
 	upload    *stream // has no arena: it brings parameters to the GPU
+
+	rounding sync.Mutex
+	rounded  *stream // whose sum AddRounded adds to
 
 	held      *holding
 	mu        sync.Mutex // of ofStreams
@@ -49,6 +54,10 @@ type slot struct {
 
 func newExecutable(l *device.OpList, plans []*compiler) (*executable, error) {
 	c := plans[0] // weights and gradients lie alike in all
+	streams, err := c.gpu.streamsWithRoom(l, plans)
+	if err != nil {
+		return nil, err
+	}
 	order := make([]int32, c.list.Trainable())
 	for i := range order {
 		order[i] = int32(i)
@@ -57,7 +66,7 @@ func newExecutable(l *device.OpList, plans []*compiler) (*executable, error) {
 		reorder(order)
 	}
 	e := &executable{
-		gpu: c.gpu, list: l, plans: plans, store: c.store,
+		gpu: c.gpu, list: l, plans: plans, mostStreams: streams, store: c.store,
 		inputs: map[string]slot{}, indexes: map[string]slot{}, noises: map[string]slot{}, outputs: map[string]slot{},
 		flatOrder: order, set: make([]bool, len(c.store.params)), names: map[string]device.ParamID{},
 	}
@@ -77,15 +86,9 @@ func newExecutable(l *device.OpList, plans []*compiler) (*executable, error) {
 		e.outputs[out.Name] = slot{value: out.Value, offset: e.outgoing, size: c.list.Shapes[out.Value].Len()}
 		e.outgoing += 4 * c.batch * c.list.Shapes[out.Value].Len()
 	}
-	largest := len(order)
 	for i, p := range c.store.params {
 		e.names[p.Name] = device.ParamID(i)
-		largest = max(largest, p.Len())
 	}
-	for table := range c.store.tables {
-		largest = max(largest, len(table)/4)
-	}
-	var err error
 	e.held = hold(c.gpu, e)
 	if e.weights, err = e.held.allocate(c.store.size); err != nil {
 		return nil, err
@@ -94,7 +97,7 @@ func newExecutable(l *device.OpList, plans []*compiler) (*executable, error) {
 		return nil, err
 	}
 	e.upload = e.newStream(nil)
-	if err := e.upload.open(4*largest, 0); err != nil {
+	if err := e.upload.open(4*c.store.largestUpload(), 0); err != nil {
 		return nil, err
 	}
 	for table, offset := range c.store.tables {
@@ -102,11 +105,7 @@ func newExecutable(l *device.OpList, plans []*compiler) (*executable, error) {
 			return nil, err
 		}
 	}
-	plan, err := e.choosePlan()
-	if err != nil {
-		return nil, err
-	}
-	e.planned = plan.bytes()
+	e.planned = e.choosePlan().bytes()
 	return e, e.send(e.order, asBytes(order), nil)
 }
 
@@ -142,7 +141,7 @@ func (e *executable) SetParam(name string, values []float32) error {
 		return fmt.Errorf("cuda: parameter %q has %d values, not %d", name, want, len(values))
 	}
 	e.set[p] = true
-	return e.send(e.weights+driver.Address(e.store.raw[p]), asBytes(values), func(u *stream) { e.packAll(u, p) })
+	return e.send(e.upload.raw(p), asBytes(values), func(u *stream) { e.packAll(u, p) })
 }
 
 func (e *executable) SetTrainable(flat []float32) error {
@@ -187,24 +186,27 @@ func (e *executable) Memory() device.Memory {
 		Weights:           e.store.size,
 		ArenaPerStream:    e.planned + int64(e.incoming+e.outgoing),
 		GradientPerStream: 4 * e.gradientSize(),
+		MostStreams:       e.mostStreams,
 	}
 }
 
-func (e *executable) NewStream() (device.Stream, error) {
+func (e *executable) NewStream() (_ device.Stream, err error) {
 	if e.closed.Load() {
 		return nil, errClosed
 	}
-	plan, err := e.choosePlan()
-	if err != nil {
-		return nil, err
-	}
+	plan := e.choosePlan()
 	s := e.newStream(plan)
+	defer func() {
+		if err != nil {
+			s.held.release()
+		}
+	}()
 	s.stale = newStaleInputs(e)
 	for _, m := range []struct {
 		at    *driver.Address
 		bytes int64
 	}{{&s.arena, plan.arena}, {&s.scratch, plan.scratch}, {&s.gradient, 4 * e.gradientSize()}} {
-		if *m.at, err = s.allocate(m.bytes); err != nil {
+		if *m.at, err = s.held.allocate(m.bytes); err != nil {
 			return nil, err
 		}
 	}
@@ -216,12 +218,6 @@ func (e *executable) NewStream() (device.Stream, error) {
 			return nil, err
 		}
 	}
-	all, taken := e.streams, s.taken
-	all.Add(taken)
-	s.held.add(func() error {
-		all.Add(-taken)
-		return nil
-	})
 	s.ZeroGradient()
 	if err := s.capture(nil); err != nil {
 		return nil, err

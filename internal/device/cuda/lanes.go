@@ -1,6 +1,7 @@
 package cuda
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
 
@@ -16,6 +17,7 @@ type lanes struct {
 	partial driver.Address // kernels' Lanes.partial
 	vector  transfer       // on the GPU the sum of the integers; on the host whatever is being fetched
 	holds   bool           // Accumulate leaves the sum on the GPU
+	added   bool           // since the sum was last taken or begun
 }
 
 // partSize is how many numbers of a gradient one block adds up: that of kernels/gradient.cuh.
@@ -31,12 +33,17 @@ func (s *stream) openLanes() (err error) {
 	if s.lanes.answers, err = newTransfer(s, 12*e.Lanes()); err != nil {
 		return err
 	}
-	if s.lanes.partial, err = s.allocate(int64(8 * e.Lanes() * e.gradientParts())); err != nil {
+	if s.lanes.partial, err = s.held.allocate(int64(8 * e.Lanes() * e.gradientParts())); err != nil {
 		return err
 	}
 	if s.lanes.vector, err = newTransfer(s, 4*e.list.Trainable()); err != nil {
 		return err
 	}
+	return s.clearSum()
+}
+
+func (s *stream) clearSum() error {
+	s.lanes.added = false
 	return s.run(func() { s.clear(s.lanes.vector.gpu, len(s.lanes.vector.host)) })
 }
 
@@ -164,6 +171,12 @@ func (s *stream) Accumulate(n int, scale []float64, limitSq uint64, sum []int32,
 	if n == 0 {
 		return nil
 	}
+	if !s.lanes.holds {
+		if err := s.clearSum(); err != nil {
+			return err
+		}
+	}
+	s.lanes.added = true
 	if err := s.run(func() {
 		copy(numbers[float64](s.lanes.scales.host, n), scale)
 		s.check(s.driver().CopyIn(s.cuda, s.lanes.scales.gpu, s.lanes.scales.at, int64(8*n)))
@@ -182,14 +195,42 @@ func (s *stream) Accumulate(n int, scale []float64, limitSq uint64, sum []int32,
 }
 
 // HoldSum implements [device.Resident].
-func (s *stream) HoldSum() { s.lanes.holds = true }
+func (s *stream) HoldSum() error {
+	s.lanes.holds = true
+	return s.clearSum()
+}
+
+// AddRounded implements [device.Resident]. All streams add to the sum of the first that did, one at a time, so that
+// a step downloads one sum.
+func (s *stream) AddRounded(scale float64, limit int32) (finite bool, err error) {
+	defer runtime.KeepAlive(s)
+	e, failed := s.executable, s.lanes.answers
+	if err := e.list.CheckMode(device.Summed, "AddRounded"); err != nil {
+		return false, err
+	}
+	e.rounding.Lock()
+	defer e.rounding.Unlock()
+	e.rounded = cmp.Or(e.rounded, s)
+	e.rounded.lanes.added = true
+	err = s.run(func() {
+		s.clear(failed.gpu, 4)
+		launch(s, "add_rounded", blocks(e.list.Trainable()), 0, struct { // kernels' AddRounded
+			sum, gradient, failed driver.Address
+			scale                 float64
+			size, limit           int32
+		}{e.rounded.lanes.vector.gpu, s.gradient, failed.gpu, scale, int32(e.list.Trainable()), limit})
+		s.check(s.driver().CopyOut(s.cuda, failed.at, failed.gpu, 4))
+	})
+	return err == nil && numbers[int32](failed.host, 1)[0] == 0, err
+}
 
 // TakeSum implements [device.Resident].
 func (s *stream) TakeSum(sum []int32) error {
 	defer runtime.KeepAlive(s)
-	if err := s.executable.list.CheckVector("sum", len(sum)); err != nil {
+	if err := s.executable.list.CheckVector("sum", len(sum)); err != nil || !s.lanes.added {
 		return err
 	}
+	s.lanes.added = false
 	v := s.lanes.vector
 	if err := s.run(func() {
 		s.check(s.driver().CopyOut(s.cuda, v.at, v.gpu, int64(len(v.host))))

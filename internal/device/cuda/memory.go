@@ -9,6 +9,7 @@ import (
 	"sync"
 	"weak"
 
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cuda/driver"
 )
 
@@ -79,6 +80,9 @@ func (h *holding) allocate(bytes int64) (at driver.Address, err error) {
 	if d.alone(try) != nil {
 		reclaim()
 		if err := d.alone(try); err != nil {
+			if e, ok := errors.AsType[*driver.Error](err); ok && e.Code == driver.OutOfMemory {
+				return 0, fmt.Errorf("%w on GPU %d: %w; end other programs on it, or lower the option batch of --device", device.ErrNoRoom, d.GPU, err)
+			}
 			return 0, fmt.Errorf("cuda: %w", err)
 		}
 	}

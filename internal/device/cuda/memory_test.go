@@ -25,25 +25,19 @@ func ready(t *testing.T, d device.Device) device.Executable {
 	return e
 }
 
-func freeBytes(t *testing.T, d *gpu) int64 {
-	free, err := d.freeMemory()
-	must(t, err)
-	return free
-}
-
 // TestCloseFreesAll at once and without a collection. What was closed fails, and touches no memory.
 func TestCloseFreesAll(t *testing.T) {
 	d := emulated(t, Options{Precision: SIMT, Lanes: 2}).(*gpu)
 	reclaim()
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
-	before, e := freeBytes(t, d), ready(t, d)
+	before, e := d.Free(), ready(t, d)
 	s, err := e.NewStream()
 	must(t, err)
 	must(t, s.Run())
-	during := freeBytes(t, d)
+	during := d.Free()
 	device.Close(e)
 	device.Close(e)
-	if after := freeBytes(t, d); during >= before || after != before || d.streams.Load() != 0 {
+	if after := d.Free(); during >= before || after != before {
 		t.Errorf("%d bytes were free, then %d, and %d after Close", before, during, after)
 	}
 	s.ZeroGradient()
@@ -72,7 +66,7 @@ func TestAllocationWaitsForWhatWasDropped(t *testing.T) {
 		return prompt.Free(at)
 	}
 	d.driver = &slow
-	free, first, second := freeBytes(t, d), new(stream), new(stream)
+	free, first, second := d.Free(), new(stream), new(stream)
 	held := hold(d, first)
 	for range pieces {
 		_, err := held.allocate(free / pieces)

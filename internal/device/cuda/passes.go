@@ -2,7 +2,6 @@ package cuda
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/dploda/dploda/internal/device"
 )
@@ -20,7 +19,7 @@ func (d *gpu) plans(l *device.OpList, batch int) ([]*compiler, error) {
 	var plans []*compiler
 	var refusal error
 	formats := d.formats(l)
-	fused := d.fuse(l, formats)
+	fused, multipliedOnly := d.fuse(l, formats), onlyMultiplied(l)
 	for pass := batch; pass > 0; pass-- {
 		if batch%pass != 0 {
 			continue
@@ -33,7 +32,7 @@ func (d *gpu) plans(l *device.OpList, batch int) ([]*compiler, error) {
 		if err := c.compile(); err != nil {
 			return nil, err
 		}
-		if !c.splitsSum {
+		if c.store.placeFrozen(multipliedOnly); !c.splitsSum {
 			plans = append(plans, c)
 		}
 	}
@@ -43,51 +42,33 @@ func (d *gpu) plans(l *device.OpList, batch int) ([]*compiler, error) {
 	case refusal != nil:
 		return nil, refusal
 	}
-	return nil, fmt.Errorf("cuda: a micro-batch of %d examples is too large for this network's sums; take a smaller one, as in --device cuda:%d,batch=%d", batch, d.GPU, batch/2)
+	return nil, fmt.Errorf("cuda: a micro-batch of %d examples is too large for this network's sums; add the option batch=%d to --device", batch, batch/2)
 }
 
 // bytes is what a plan needs beside a stream's inputs, outputs and gradients.
 func (c *compiler) bytes() int64 { return c.arena + c.scratch }
 
-// LeastMemory is what a worker needs of a GPU for a list with per-example gradients, in bytes: the weights, and both streams
-// in the most passes. It needs no GPU.
-func LeastMemory(l *device.OpList, o Options) (int64, error) {
-	plans, err := (&gpu{Options: o, batch: o.Lanes}).plans(l, o.Lanes)
-	if err != nil {
-		return 0, err
+// choosePlan returns the plan of the fewest passes that keeps to its share of the free memory, and leaves a spare part
+// of all memory; or else the smallest.
+func (e *executable) choosePlan() *compiler {
+	fits := func(c *compiler, free int64) bool {
+		free -= int64(e.mostStreams) * e.resident()
+		return memoryShare*c.bytes() <= free && c.bytes() <= free-e.spare()
 	}
-	numbers := l.Trainable() // of a lane
-	for _, v := range slices.Concat(l.Inputs, l.Outputs) {
-		numbers += l.Shapes[v.Value].Len()
-	}
-	c := smallest(plans)
-	return c.store.size + mostStreams*(c.bytes()+4*int64(numbers)*int64(o.Lanes)), nil
-}
-
-// resident is the bytes of a stream's inputs, outputs and gradients.
-func (e *executable) resident() int64 { return int64(e.incoming+e.outgoing) + 4*e.gradientSize() }
-
-// choosePlan returns the plan of the fewest passes that keeps to its share of the free memory,
-// or else the smallest.
-func (e *executable) choosePlan() (*compiler, error) {
-	free, err := e.freeMemory()
-	if err != nil {
-		return nil, err
-	}
-	fits := func(c *compiler) bool { return memoryShare*c.bytes() <= free-e.resident() }
-	if !fits(e.plans[0]) {
-		reclaim()
-		if free, err = e.freeMemory(); err != nil {
-			return nil, err
-		}
+	free := e.Free()
+	if !fits(e.plans[0], free) {
+		free = e.reclaimed()
 	}
 	for _, c := range e.plans {
-		if fits(c) {
-			return c, nil
+		if fits(c, free) {
+			return c
 		}
 	}
-	return smallest(e.plans), nil
+	return smallest(e.plans)
 }
+
+// resident is the bytes of a stream's inputs, outputs, gradients and sum.
+func (e *executable) resident() int64 { return residentBytes(e.list, e.Lanes()) }
 
 func smallest(plans []*compiler) *compiler {
 	least := plans[0]
@@ -98,32 +79,6 @@ func smallest(plans []*compiler) *compiler {
 	}
 	return least
 }
-
-func (d *gpu) freeMemory() (free int64, err error) {
-	err = d.do(func() (err error) {
-		free, _, err = d.driver.MemoryInfo()
-		return err
-	})
-	return free, err
-}
-
-// fitting adds to a stream's failed allocation what smaller micro-batch has room.
-func (e *executable) fitting(err error, s *stream) error {
-	free, asked := e.freeMemory()
-	if asked != nil {
-		return err
-	}
-	free += e.streams.Load() + s.taken
-	for batch := e.Lanes() / 2; batch > 0; batch /= 2 {
-		plans, refused := e.gpu.plans(e.list, batch)
-		if refused == nil && memoryShare*(smallest(plans).bytes()+e.resident()*int64(batch)/int64(e.Lanes())) <= free {
-			return fmt.Errorf("%w: micro-batches of %d examples have no room in %.1f GiB; take --device cuda:%d,batch=%d", err, e.Lanes(), gib(free), e.GPU, batch)
-		}
-	}
-	return fmt.Errorf("%w: %.1f GiB are too little for this network", err, gib(free))
-}
-
-func gib(bytes int64) float64 { return float64(bytes) / (1 << 30) }
 
 // lastPass reports whether the kernels being launched are those of the last lanes.
 func (s *stream) lastPass() bool { return s.first+s.plan.pass == s.plan.batch }

@@ -93,7 +93,7 @@ func runTwice(t *testing.T, e *executable) (all []float32) {
 	}
 	must(t, s.Run())
 	s.(*stream).Poison()
-	s.(*stream).Profile(nil)
+	s.(*stream).Profile()
 	must(t, s.Run())
 	for lane := range e.Lanes() {
 		y := make([]float32, e.outputs["y"].size)
@@ -125,8 +125,10 @@ func widening(t *testing.T, channels, side int) *device.OpList {
 // openStreams opens those of a worker, and returns the lanes of their passes.
 func openStreams(t *testing.T, l *device.OpList, lanes int) (passes []int, err error) {
 	e, err := emulated(t, Options{Precision: Float32, Lanes: lanes}).Compile(l)
-	must(t, err)
-	for range mostStreams {
+	if err != nil {
+		return nil, err
+	}
+	for range e.Memory().Streams(mostStreams) {
 		s, err := e.NewStream()
 		if err != nil {
 			return nil, err
@@ -157,7 +159,7 @@ func TestValuesBeyond31Bits(t *testing.T) {
 }
 
 // TestTooLargeAMicroBatch: where inputs and outputs alone have no room, the error names a
-// micro-batch that has, in both streams of a worker.
+// micro-batch that has.
 func TestTooLargeAMicroBatch(t *testing.T) {
 	t.Setenv("DPLODA_EMULATION_MEMORY", strconv.Itoa(64<<20))
 	b := device.NewBuilder()
@@ -165,7 +167,7 @@ func TestTooLargeAMicroBatch(t *testing.T) {
 	l, err := b.Forward()
 	must(t, err)
 	_, err = openStreams(t, l, 1024)
-	fits := regexp.MustCompile(`micro-batches of 1024 examples have no room in 0\.\d GiB; take --device cuda:0,batch=(\d+)$`).FindStringSubmatch(fmt.Sprint(err))
+	fits := regexp.MustCompile(`^too little memory on GPU 0: this network needs 0\.\d GB, and 0\.\d are free; add the option batch=(\d+) to --device$`).FindStringSubmatch(fmt.Sprint(err))
 	if fits == nil {
 		t.Fatal(err)
 	}

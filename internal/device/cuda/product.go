@@ -195,14 +195,14 @@ func (c *compiler) convolve(y, x *layout, weight, bias device.ParamID, exchanged
 		rows: int32(c.pass * y.rows), columns: int32(y.C), depth: int32(w.taps() * 8 * octets(x.C)),
 	}
 	args.a.run = by(run(x.C))
-	packed, t := c.store.pack(weight, exchanged, f), straight(y.C)
+	packed, t := c.packed(weight, exchanged, f), straight(y.C)
 	if y.rows == 1 { // a row for each example fills few wide tiles, which would leave most of a GPU idle
 		t = straight(1)
 	}
 	return func(s *stream) {
 		args := args
 		args.a.data, args.c.data, args.c.bias = x.of(s).data, y.of(s).data, s.raw(bias)
-		args.b.data = s.executable.weights + driver.Address(packed)
+		args.b.data = packed(s)
 		s.multiply(t, f, args, 1, 1)
 	}
 }

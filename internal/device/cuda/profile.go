@@ -13,10 +13,9 @@ type profile struct {
 	times  []time.Duration
 }
 
-// Profile implements [device.Profiler]. The GPU's own clock takes the place of the
-// caller's: events between the ops are a part of the graph, so that kernels run as they
+// Profile implements [device.Profiler]. Events between the ops are a part of the graph, so that kernels run as they
 // do without them.
-func (s *stream) Profile(func() time.Duration) {
+func (s *stream) Profile() {
 	p := &profile{times: make([]time.Duration, len(s.executable.list.Ops))}
 	err := s.executable.do(func() error {
 		for range (len(p.times) + 1) * s.plan.batch / s.plan.pass {

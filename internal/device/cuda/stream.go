@@ -21,7 +21,6 @@ type stream struct {
 	newOutputs  bool       // the host does not have those of the last Run
 	downloading sync.Mutex // goroutines may ask for outputs at once
 	held        *holding
-	taken       int64 // bytes of the GPU's memory
 	arena       driver.Address
 	gradient    driver.Address // [lanes][P] per example, [P] summed
 	scratch     driver.Address
@@ -71,17 +70,8 @@ func newTransfer(s *stream, bytes int) (t transfer, err error) {
 	clear(t.host)
 	host := t.host
 	s.held.add(func() error { return d.driver.FreeHost(host) })
-	t.gpu, err = s.allocate(int64(bytes))
+	t.gpu, err = s.held.allocate(int64(bytes))
 	return t, err
-}
-
-func (s *stream) allocate(bytes int64) (driver.Address, error) {
-	at, err := s.held.allocate(bytes)
-	if err != nil {
-		return 0, s.executable.fitting(err, s)
-	}
-	s.taken += bytes
-	return at, nil
 }
 
 // check keeps the first error of calls that cannot return one.

@@ -126,3 +126,35 @@ func TestAPrivateStepIsResident(t *testing.T) {
 		}
 	}
 }
+
+// TestASummedGradientIsRoundedOnTheGPU to the integers that the host would make of it, in one sum for all streams.
+func TestASummedGradientIsRoundedOnTheGPU(t *testing.T) {
+	const scale, limit = 1 << 20, 50_000
+	l := everyGradient(t, device.Summed, false)
+	e := made(emulated(t, Options{Precision: SIMT, Lanes: 1}).Compile(l))
+	for _, p := range l.Params() {
+		must(t, e.SetParam(p.Name, spread(p.Len(), 0.3)))
+	}
+	streams := []*stream{made(e.NewStream()).(*stream), made(e.NewStream()).(*stream)}
+	add := func(s *stream, weight float32) (finite bool) {
+		s.ZeroGradient()
+		must(t, errors.Join(s.SetInput("x", 0, spread(8*4*4, 1)), s.SetInput("weight", 0, []float32{weight}), s.Run()))
+		return made(s.AddRounded(scale, limit))
+	}
+	if !add(streams[0], 1) || add(streams[1], float32(math.Inf(1))) {
+		t.Error("a finite gradient is refused, or an infinite one is not")
+	}
+	got, want := make([]int32, l.Trainable()), make([]int32, l.Trainable())
+	must(t, errors.Join(streams[0].HoldSum(), streams[1].HoldSum())) // that step is abandoned
+	for i, s := range streams {
+		add(s, float32(1+i))
+		gradient := make([]float32, len(want))
+		must(t, s.AddGradient(gradient))
+		for k, g := range gradient {
+			want[k] += int32(math.RoundToEven(min(max(float64(g)*scale, -limit), limit)))
+		}
+	}
+	if must(t, streams[0].TakeSum(got)); !slices.Equal(got, want) || slices.Max(want) != 2*limit || streams[1].lanes.added {
+		t.Errorf("the first stream has %v, want %v with numbers at the limit", got[:8], want[:8])
+	}
+}

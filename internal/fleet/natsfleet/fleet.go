@@ -9,7 +9,6 @@
 package natsfleet
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -285,25 +284,19 @@ func (f *Fleet) Workers() []string {
 
 // Member is a worker as people are told of it.
 type Member struct {
-	Name  string
-	Kind  string    // device and arithmetic: the fleet's, if it offers that, and else its best
-	Ready bool      // it has its tasks; still so while it takes the parameters of the next step
-	Rests string    // it could not compute its last share, for this reason, and has no other
-	Speed float64   // examples a second; 0 until it has measured
-	Why   string    // it is no member: one sentence
-	Asked time.Time // to join, last
-	// Offered are all kinds that it can compute on, the best first, between spaces: members are
-	// comparable. Empty stands for Kind alone.
-	Offered string
-	Version string // of its program; empty if it does not say
+	Name    string
+	Kind    string    // device and arithmetic
+	Ready   bool      // it has its tasks; still so while it takes the parameters of the next step
+	Rests   string    // it could not compute its last share, for this reason, and has no other
+	Speed   float64   // examples a second; 0 until it has measured
+	Why     string    // it is no member: one sentence
+	Asked   time.Time // to join, last
+	Version string    // of its program; empty if it does not say
 	// SamplingOnly is as in its certificate. Standby says that the newest release is not for it.
 	SamplingOnly, Standby bool
 	// Stepping says that it had a share in the last step of the phase under way.
 	Stepping bool
 }
-
-// Kinds returns the device types that the worker offers, the best first.
-func (m Member) Kinds() []string { return strings.Fields(cmp.Or(m.Offered, m.Kind)) }
 
 // Members are all workers that are there, or tried to be, by name.
 func (f *Fleet) Members() []Member {
@@ -312,7 +305,7 @@ func (f *Fleet) Members() []Member {
 	list := []Member{}
 	for name, m := range f.members {
 		list = append(list, Member{
-			Name: name, Kind: m.kind, Offered: m.offered, Ready: m.joined, Rests: m.failed, Speed: m.speed, Asked: m.asked, Version: m.version,
+			Name: name, Kind: m.kind, Ready: m.joined, Rests: m.failed, Speed: m.speed, Asked: m.asked, Version: m.version,
 			SamplingOnly: m.peer.SamplingOnly, Standby: m.standby, Stepping: slices.Contains(f.stepping, name),
 		})
 	}

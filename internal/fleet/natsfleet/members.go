@@ -21,7 +21,6 @@ import (
 type member struct {
 	name, session string
 	kind          string // of its device
-	offered       string // see Member
 	version       string // of its program
 	peer          certs.Peer
 	chain         [][]byte // of its certificate
@@ -61,7 +60,7 @@ func (m *member) ready() bool { return m.joined && m.transfer == nil && !m.stand
 
 // asking describes a member that could not join.
 func (m *member) asking() Member {
-	return Member{Name: m.name, Kind: m.kind, Offered: m.offered, Version: m.version, SamplingOnly: m.peer.SamplingOnly, Standby: m.peer.SamplingOnly}
+	return Member{Name: m.name, Kind: m.kind, Version: m.version, SamplingOnly: m.peer.SamplingOnly, Standby: m.peer.SamplingOnly}
 }
 
 // hear takes a worker's control message.
@@ -147,9 +146,8 @@ func (f *Fleet) hello(name, session string, signed *wire.Signed, header nats.Hea
 	if !ok {
 		return
 	}
-	h, offered := choose(f.o.Kinds, append(f.hellosOf(name, session, wire.Offers(header)), h))
 	version := wire.VersionIn(header)
-	asking := Member{Name: name, Kind: h.Kind, Offered: offered, Version: version, SamplingOnly: peer.SamplingOnly, Standby: peer.SamplingOnly}
+	asking := Member{Name: name, Kind: h.Kind, Version: version, SamplingOnly: peer.SamplingOnly, Standby: peer.SamplingOnly}
 	if err := f.o.Refused(peer); err != nil {
 		f.keepOut(asking, err.Error())
 		f.refuse(name, session, false, err.Error())
@@ -162,7 +160,7 @@ func (f *Fleet) hello(name, session string, signed *wire.Signed, header nats.Hea
 	}
 	switch {
 	case f.o.Kinds != nil && !slices.Contains(f.o.Kinds, h.Kind) && !f.takesOtherKind(peer.SamplingOnly):
-		why := fmt.Sprintf("this run computes on %s, the worker on %s", strings.Join(f.o.Kinds, " and "), strings.Join(strings.Fields(offered), " or "))
+		why := fmt.Sprintf("this run computes on %s, the worker on %s", strings.Join(f.o.Kinds, " and "), h.Kind)
 		f.keepOut(asking, why)
 		f.refuse(name, session, false, why)
 		return
@@ -182,7 +180,6 @@ func (f *Fleet) hello(name, session string, signed *wire.Signed, header nats.Hea
 			f.refuse(name, session, false, err.Error())
 			return
 		}
-		present.offered = offered
 		present.version = version
 		if a := f.o.Admission; a != nil && !peer.SamplingOnly {
 			present.challenge = f.newChallenge(a.Challenge, false)
@@ -206,28 +203,6 @@ func (f *Fleet) sendJob(m *member) {
 		body = m.job
 	}
 	f.tell(m, &wire.Job{Run: f.o.Run, BeatEvery: uint32(f.o.BeatEvery.Milliseconds()), Body: body})
-}
-
-// hellosOf returns the Hellos among a session's messages that are validly signed.
-func (f *Fleet) hellosOf(name, session string, messages []*wire.Signed) (hellos []*wire.Hello) {
-	for _, signed := range messages {
-		m, _, err := seal.CheckSigned(f.identity, certs.Worker, f.place(name, session), signed)
-		if h, ok := m.(*wire.Hello); ok && err == nil {
-			hellos = append(hellos, h)
-		}
-	}
-	return hellos
-}
-
-// choose returns the first of a worker's Hellos whose kind is wanted, or else the very first,
-// and the kinds of all as Member.Offered has them.
-func choose(wanted []string, hellos []*wire.Hello) (*wire.Hello, string) {
-	var kinds []string
-	for _, h := range hellos {
-		kinds = append(kinds, h.Kind)
-	}
-	i := slices.IndexFunc(kinds, func(kind string) bool { return slices.Contains(wanted, kind) })
-	return hellos[max(0, i)], strings.Join(kinds, " ")
 }
 
 // mostOutside bounds what is kept of workers that could not join.

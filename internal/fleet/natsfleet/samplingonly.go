@@ -43,7 +43,7 @@ func (f *Fleet) tellEnd() {
 	}
 }
 
-// takesOtherKind reports whether a worker may join that offers none of Options.Kinds.
+// takesOtherKind reports whether a worker may join that has none of Options.Kinds.
 func (f *Fleet) takesOtherKind(samplingOnly bool) bool {
 	if samplingOnly { // no Plan names its kind
 		return f.Mixes() || f.o.SamplingJob == nil

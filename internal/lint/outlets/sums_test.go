@@ -57,8 +57,8 @@ func (p *program) checkSums() (problems []string) {
 	found := map[string]bool{}
 	for name, file := range p.files {
 		pkg := path.Dir(name)
-		// Devices lend dp/clip their loops, and benchmarks time them.
-		if slices.ContainsFunc([]string{"dp/", "internal/device/", "internal/device/bench/"}, func(tree string) bool { return strings.HasPrefix(name, tree) }) {
+		// Devices lend dp/clip their loops.
+		if slices.ContainsFunc([]string{"dp/", "internal/device/"}, func(tree string) bool { return strings.HasPrefix(name, tree) }) {
 			continue
 		}
 		for _, d := range file.Decls {

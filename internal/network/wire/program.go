@@ -4,16 +4,9 @@ import "strings"
 
 const versionKey = "Dploda-Version"
 
-// AddVersion returns the header of a worker's Hello, which may be nil, with the version of its program.
-// The version is for people, and is not signed.
-func AddVersion(header map[string][]string, version string) map[string][]string {
-	if header == nil {
-		header = map[string][]string{}
-	}
-	if version != "" {
-		header[versionKey] = []string{version}
-	}
-	return header
+// VersionHeader returns the header of a worker's Hello, with the version of its program. That is for people, and is not signed.
+func VersionHeader(version string) map[string][]string {
+	return map[string][]string{versionKey: {version}}
 }
 
 // VersionIn returns the version in a header, or "" if it is not fit to be shown.

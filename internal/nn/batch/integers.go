@@ -24,12 +24,15 @@ func (r *Runner) Groups(n int) int { return r.groups(n) }
 // where unit is a power of two from 2⁻¹²⁶ to 1. Integer sums have no order: it does not
 // matter which goroutine, runner or process takes which groups. limit times the number
 // of groups of the whole batch must fit an int32. Nothing is added where an
-// error is returned.
+// error is returned, unless a GPU fails while the sums are fetched.
 func (r *Runner) AccumulateIntegers(ctx context.Context, sum []int32, groups []uint32, n int, unit float32, limit int32, load Load, idle Idle) error {
 	for _, g := range groups {
 		if int64(g) >= int64(r.groups(n)) {
 			return fmt.Errorf("group %d of a batch of %d", g, r.groups(n))
 		}
+	}
+	if _, ok := r.streams[0].(device.Resident); ok {
+		return r.accumulateOnDevice(ctx, sum, groups, n, unit, limit, load, idle)
 	}
 	if r.sums == nil {
 		r.sums = map[device.Stream]*integers{}
@@ -61,6 +64,32 @@ func (r *Runner) AccumulateIntegers(ctx context.Context, sum []int32, groups []u
 		}
 	}
 	return nil
+}
+
+// accumulateOnDevice downloads a sum when all groups are done, and no group's gradient.
+func (r *Runner) accumulateOnDevice(ctx context.Context, sum []int32, groups []uint32, n int, unit float32, limit int32, load Load, idle Idle) error {
+	for _, s := range r.streams {
+		if err := s.(device.Resident).HoldSum(); err != nil {
+			return err
+		}
+	}
+	err := r.each(ctx, len(groups), func(s device.Stream, item int) error {
+		s.ZeroGradient()
+		if err := r.accumulate(ctx, s, int(groups[item]), n, load, idle, nil); err != nil {
+			return err
+		}
+		finite, err := s.(device.Resident).AddRounded(1/float64(unit), limit)
+		if err == nil && !finite {
+			return ErrNotFinite
+		}
+		return err
+	})
+	for _, s := range r.streams {
+		if err == nil {
+			err = s.(device.Resident).TakeSum(sum)
+		}
+	}
+	return err
 }
 
 // integers are a stream's share of a sum.

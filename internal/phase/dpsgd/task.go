@@ -19,6 +19,7 @@ type Task struct {
 	*task.Gradient
 	compile func() error
 	fitted  func() device.Device
+	asked   int     // the lanes of fitted when the list was compiled; memory may have allowed fewer
 	workers int     // how many workers share a step
 	speed   float64 // as measured before the last Drop
 }
@@ -33,9 +34,14 @@ func NewTask(spec *config.RunSpec, m plan.Mechanism, w *phase.Worker, build func
 		if err != nil {
 			return err
 		}
+		t.asked = dev.Lanes()
+		dev, micro := device.Within(dev, list), spec.Workers.MicroBatch
+		if micro <= t.asked { // a larger one is refused
+			micro = min(micro, dev.Lanes())
+		}
 		g := &task.Gradient{
 			Mechanism: m, Lanes: dev.Lanes(), Data: w.Data, Units: w.Units, Absent: AbsentShare(spec.Finetune), Copies: spec.Finetune.Copies,
-			Threads: w.Device.Streams(w.Threads), Loaders: device.Loaders(w.Device, w.Threads), MicroBatch: spec.Workers.MicroBatch,
+			Threads: w.Device.Streams(w.Threads), Loaders: device.Loaders(w.Device, w.Threads), MicroBatch: micro,
 		}
 		if g.Executable, err = dev.Compile(list); err != nil {
 			return err
@@ -67,7 +73,7 @@ func (t *Task) Divide(workers int) { t.workers = workers }
 
 // SetParameters implements worker.Task.
 func (t *Task) SetParameters(state []byte) error {
-	if t.Gradient != nil && t.Lanes != t.fitted().Lanes() {
+	if t.Gradient != nil && t.asked != t.fitted().Lanes() {
 		t.Drop()
 	}
 	if t.Gradient == nil {

@@ -80,7 +80,6 @@ func (g *Gradient) Prepare() error {
 		}
 		t := &gradientThread{stream: stream, losses: make([]float64, g.Lanes), sum: make([]int32, g.Mechanism.Dim)}
 		if t.resident, _ = stream.(device.Resident); t.resident != nil {
-			t.resident.HoldSum()
 			t.images = make([]int, g.Lanes)
 		}
 		if g.Feed == nil {
@@ -153,7 +152,7 @@ func (g *Gradient) Accumulate(ctx context.Context, _ uint64, key [32]byte, ids [
 		eg.Go(func() error {
 			defer threads.Done()
 			err := safeguard.Contain(func() error { return g.consume(ctx, t, d, groups) })
-			if t.resident != nil && t.used { // also after an error, or the next share would count these examples
+			if t.resident != nil && t.used { // also after an error, to leave no un-noised value on the device
 				err = cmp.Or(err, t.resident.TakeSum(t.sum[:g.Mechanism.GradientDim()]))
 			}
 			return err
@@ -190,6 +189,11 @@ func (g *Gradient) lendThreads() *device.Threads {
 // consume is one thread's part of a share.
 func (g *Gradient) consume(ctx context.Context, t *gradientThread, d *draws.Draws, groups <-chan []uint32) error {
 	for group := range groups {
+		if !t.used && t.resident != nil { // the last step may have failed before it took its sum
+			if err := t.resident.HoldSum(); err != nil {
+				return err
+			}
+		}
 		t.used = true
 		if err := g.group(ctx, t, d, group); err != nil {
 			return err

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"errors"
 	"math"
 	"slices"
 	"testing"
@@ -64,5 +65,29 @@ func TestAResidentStreamsTargetLeadsToTheImage(t *testing.T) {
 		if !slices.EqualFunc(got, want, func(a, b float32) bool { return math.Abs(float64(a-b)) < 1e-5 }) {
 			t.Errorf("%s: the target leads to %v, not to %v", prediction, got, want)
 		}
+	}
+}
+
+// losingSum is a stream whose sum cannot be fetched, and stays on the device.
+type losingSum struct{ device.Resident }
+
+func (losingSum) TakeSum([]int32) error { return errors.New("the copy fails") }
+
+// What an abandoned step left on the device would count its examples twice in the next.
+func TestAStepBeginsWithAnEmptySum(t *testing.T) {
+	n, err := tinyOn(conformance.AsResident(cpu.New()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	g, want, got := n.gradient(t, 1, 2), make([]int32, n.mechanism.Dim+1), make([]int32, n.mechanism.Dim+1)
+	accumulate(t, g, []uint32{1, 2}, want)
+	thread, sound := g.threads[0], g.threads[0].resident
+	thread.resident = losingSum{sound}
+	if err := g.Accumulate(t.Context(), 0, planKey, []uint32{1, 2, testExamples}, got); err == nil {
+		t.Fatal("the second micro-batch has a unit that does not exist, and does not fail")
+	}
+	thread.resident = sound
+	if accumulate(t, g, []uint32{1, 2}, got); !slices.Equal(got, want) {
+		t.Error("the step has the examples of the abandoned one")
 	}
 }

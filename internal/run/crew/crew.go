@@ -75,6 +75,10 @@ func Start(ctx context.Context, o Options, broken context.CancelCauseFunc) (_ *C
 			c.Close()
 		}
 	}()
+	if o.Processes && choice.For(o.Kind).Exclusive() {
+		o.Processes = false
+		o.Log.Warn("the GPU is in exclusive compute mode, so the workers stay in this process")
+	}
 	listen := ""
 	if o.Processes {
 		listen = bus.Loopback

@@ -3,12 +3,14 @@ package stablediffusion_test
 import (
 	"encoding/json"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/device/cuda"
+	"github.com/dploda/dploda/internal/device/cuda/simulation"
 	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/model/adapter"
@@ -62,23 +64,52 @@ func TestConfigsThatAreRefused(t *testing.T) {
 	}
 }
 
-// TestItFits plans the memory of LoDA on all convolutions and all attention, without allocating it.
-func TestItFits(t *testing.T) {
+// TestItFitsAGPUOf8GB at 512 pixels, with the lanes and streams that a worker takes there. The simulated GPU counts
+// what is allocated.
+func TestItFitsAGPUOf8GB(t *testing.T) {
+	const free = 7_400_000_000 // beside the driver and a desktop
+	for _, targets := range [][]string{{adapter.TargetAttention}, {adapter.TargetConv, adapter.TargetAttention}} {
+		spec := adapter.Spec{Kind: adapter.LoDA, Rank: 4, Alpha: 4, Nonlinearity: adapter.SiLU, Targets: targets, Classes: 2}
+		list, err := task.TrainList(published(t, "1.5", 512), spec, device.PerExample)
+		must(t, err)
+		for _, precision := range []cuda.Precision{cuda.BFloat16, cuda.SIMT} {
+			gpu, err := cuda.New(simulation.Machine{Cards: 1, Memory: free}.Driver(), cuda.Options{Precision: precision, Lanes: 256})
+			must(t, err)
+			dev := device.Within(gpu, list)
+			exe, err := dev.Compile(list)
+			must(t, err)
+			var streams []device.Stream
+			for range exe.Memory().MostStreams {
+				s, err := exe.NewStream()
+				must(t, err)
+				streams = append(streams, s)
+			}
+			least, err := cuda.LeastMemory(list, precision)
+			must(t, err)
+			taken := free - gpu.(device.Bounded).Free()
+			t.Logf("%v in %s: at least %d MB, of which weights %d; takes %d with %d streams of %d lanes", targets, precision, least/1e6, exe.Memory().Weights/1e6, taken/1e6, len(streams), dev.Lanes())
+			if taken < least || exe.Memory().Weights > 3.7e9 { // 860 million weights of 4 bytes
+				t.Error("that is less than the least, or has weights twice")
+			}
+			runtime.KeepAlive(streams)
+			device.Close(exe)
+		}
+	}
+}
+
+// TestItFitsAProcessor plans the memory of LoDA on all convolutions and all attention at 256 pixels, without allocating it.
+func TestItFitsAProcessor(t *testing.T) {
 	testtier.Need(t, "plans the true size")
 	spec := adapter.Spec{Kind: adapter.LoDA, Rank: 4, Alpha: 4, Nonlinearity: adapter.SiLU, Targets: []string{adapter.TargetConv, adapter.TargetAttention}, Classes: 2}
-	list, err := task.TrainList(published(t, "1.5", 512), spec, device.PerExample)
-	must(t, err)
-	onGPU, err := cuda.LeastMemory(list, cuda.Options{Precision: cuda.BFloat16, Lanes: 256})
-	must(t, err)
-	list, err = task.TrainList(published(t, "1.5", 256), spec, device.PerExample)
+	list, err := task.TrainList(published(t, "1.5", 256), spec, device.PerExample)
 	must(t, err)
 	exe, err := cpu.New().Compile(list)
 	must(t, err)
 	const pipeline = 4.3e9 // the weights of U-Net, text encoder and autoencoder
 	m := exe.Memory()
 	onProcessor := pipeline + m.Weights + int64(m.Streams(64))*(m.ArenaPerStream+m.GradientPerStream)
-	t.Logf("a GPU at 512 pixels: %d MB; a processor at 256: %d MB", onGPU/1e6, onProcessor/1e6)
-	if onGPU > 22e9 || onProcessor*3/2 > 16e9 { // Go's heap grows by half
+	t.Logf("%d MB", onProcessor/1e6)
+	if onProcessor*3/2 > 16e9 { // Go's heap grows by half
 		t.Error("that is too much")
 	}
 }

@@ -1,4 +1,4 @@
-# The small run from which `audit` and `bench` start.
+# The small run from which `audit` starts.
 name: demo
 data:
   kind: drawn-private

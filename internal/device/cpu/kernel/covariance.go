@@ -71,7 +71,7 @@ func (r *covarianceRun) selected(dst []float32, s Selection, row int) []float32 
 // Forward sets y, which is one token.
 func (c Covariance) Forward(y, x, weights []float32, left, right Selection, scratch []float32) {
 	r, first := c.begin(x, weights, scratch), []int32{0}
-	products, sums := grid(0, covarianceRows, c.Tokens*Lanes, 1, 0), grid(0, covarianceRows, Lanes, 1, 0)
+	products, sums := spaced(covarianceRows, c.Tokens*Lanes), spaced(covarianceRows, Lanes)
 	eachPart(len(left.Columns), covarianceRows, func(row, n int) {
 		for i := range n {
 			product := r.selected(c.feature(r.products, i), left, row+i)

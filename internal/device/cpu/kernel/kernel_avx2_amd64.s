@@ -22169,81 +22169,6 @@ loop:
 	VZEROUPPER
 	RET
 
-TEXT chainAVX2<>(SB), NOSPLIT, $0-0
-	XORQ AX, AX
-	MOVQ $1, BX
-	MOVQ peakArgs_iterations(DI), CX
-
-loop:
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	ADDQ BX, AX
-	DECQ CX
-	JNZ loop
-	VZEROUPPER
-	RET
-
 TEXT strassenWeightsAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ strassenArgs_parts(DI), R8
 	MOVQ strassenArgs_positions(DI), R9
@@ -24620,5 +24545,4 @@ DATA ·avx2Kernels+(kernels_peak+8*(0*const_shapeSide+8))(SB)/8, $peak8AVX2<>(SB
 DATA ·avx2Kernels+(kernels_peak+8*(0*const_shapeSide+10))(SB)/8, $peak10AVX2<>(SB)
 DATA ·avx2Kernels+(kernels_peak+8*(0*const_shapeSide+12))(SB)/8, $peak12AVX2<>(SB)
 DATA ·avx2Kernels+(kernels_peak+8*(0*const_shapeSide+14))(SB)/8, $peak14AVX2<>(SB)
-DATA ·avx2Kernels+(kernels_chain+8*(0*const_shapeSide+0))(SB)/8, $chainAVX2<>(SB)
 GLOBL ·avx2Kernels(SB), RODATA|NOPTR, $kernels__size

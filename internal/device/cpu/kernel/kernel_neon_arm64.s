@@ -27713,80 +27713,6 @@ loop:
 	BNE loop
 	RET
 
-TEXT chainNEON<>(SB), NOSPLIT, $0-0
-	MOVD $0, R2
-	MOVD $1, R3
-	MOVD peakArgs_iterations(R0), R1
-
-loop:
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	ADD R3, R2
-	SUBS $1, R1, R1
-	BNE loop
-	RET
-
 DATA ·neonKernels+(kernels_conv+8*(1*const_shapeSide+4))(SB)/8, $conv1x4NEON<>(SB)
 DATA ·neonKernels+(kernels_conv+8*(1*const_shapeSide+8))(SB)/8, $conv1x8NEON<>(SB)
 DATA ·neonKernels+(kernels_conv+8*(2*const_shapeSide+4))(SB)/8, $conv2x4NEON<>(SB)
@@ -27903,5 +27829,4 @@ DATA ·neonKernels+(kernels_peak+8*(0*const_shapeSide+8))(SB)/8, $peak8NEON<>(SB
 DATA ·neonKernels+(kernels_peak+8*(0*const_shapeSide+12))(SB)/8, $peak12NEON<>(SB)
 DATA ·neonKernels+(kernels_peak+8*(0*const_shapeSide+16))(SB)/8, $peak16NEON<>(SB)
 DATA ·neonKernels+(kernels_peak+8*(0*const_shapeSide+24))(SB)/8, $peak24NEON<>(SB)
-DATA ·neonKernels+(kernels_chain+8*(0*const_shapeSide+0))(SB)/8, $chainNEON<>(SB)
 GLOBL ·neonKernels(SB), RODATA|NOPTR, $kernels__size

@@ -23,12 +23,6 @@ func (l BlockedLinear) Strassen() bool {
 	return (l.In|l.Out)%(strassenParts*Lanes) == 0 && l.W%strassenParts == 0 && min(l.In, l.Out) >= leastChannels && l.H*l.W >= leastPixels
 }
 
-// Products is the number of multiply-adds of one example.
-func (l BlockedLinear) Products() int64 {
-	r := l.plan()
-	return int64(l.In/r.parts) * int64(l.Out/r.parts) * int64(l.H*l.W/r.parts*r.positions)
-}
-
 // linearRun is a Run. Its rows and columns count those of one part.
 type linearRun struct {
 	BlockedLinear

@@ -35,18 +35,3 @@ func PeakLoops() (loops []PeakLoop) {
 	}
 	return loops
 }
-
-// RegisterLanes is how many float32 a register of the level in use holds, 0
-// where that is no one's limit: in portable Go.
-func RegisterLanes() int { return choose(active == portable, 0, vectorLanes()) }
-
-// Chain runs a chain of additions of 64 cycles an iteration, to measure the
-// clock by. It returns false where the processor's instructions are not
-// known.
-func Chain(iterations int) bool {
-	if bestLevel() == portable {
-		return false
-	}
-	levelKernels[baseline].chain.run(&peakArgs{iterations})
-	return true
-}

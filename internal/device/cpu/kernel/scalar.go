@@ -16,6 +16,7 @@ func fma32(a, b, c float32) float32 {
 }
 
 const (
+	signBit        = 1 << 31            // of a float32
 	tailBits       = 1<<29 - 1          // what float32 drops of a float64
 	midpoint       = 1 << 28            // half a unit in float32's last place
 	smallestNormal = (1023 - 126) << 52 // 2⁻¹²⁶, the smallest normal float32

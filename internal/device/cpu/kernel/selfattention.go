@@ -15,12 +15,20 @@ type SelfAttention struct {
 // mostQueries is the number of queries in a full block.
 const mostQueries = 72
 
+// spaced lists n offsets that are step apart.
+func spaced(n, step int) []int32 {
+	offsets := make([]int32, n)
+	for i := range offsets {
+		offsets[i] = checkedInt32(i * step)
+	}
+	return offsets
+}
+
 // NewSelfAttention describes one for heads of so many features.
 func NewSelfAttention(tokens, heads, width int, scale float32) *SelfAttention {
 	a := &SelfAttention{tokens: tokens, heads: heads, width: width, scale: scale, block: min(tokens, mostQueries)}
-	line := func(n, step int) []int32 { return grid(0, n, step, 1, 0) }
-	a.copied, a.rows, a.lines = line(tokens, a.tokenStep()), line(a.block, a.rowStep()), line(max(tokens, width), Lanes)
-	a.results, a.gradients = line(tokens, a.part()), line(tokens, 3*a.part())
+	a.copied, a.rows, a.lines = spaced(tokens, a.tokenStep()), spaced(a.block, a.rowStep()), spaced(max(tokens, width), Lanes)
+	a.results, a.gradients = spaced(tokens, a.part()), spaced(tokens, 3*a.part())
 	return a
 }
 

@@ -20,7 +20,6 @@ type kernels struct {
 	sumLanes, squaredNorms           entry[gradientArgs]
 	quantize, accumulate             entry[gradientArgs]
 	peak                             [25]entry[peakArgs] // by the registers that hold sums
-	chain                            entry[peakArgs]
 }
 
 // assembly is the table of the level in use, unless that is portable.

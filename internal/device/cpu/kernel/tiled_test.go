@@ -131,7 +131,8 @@ func TestTilesCover(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 300 {
 		rows, cols := leastTile+r.IntN(40), leastTile+r.IntN(20)
-		tiling, covered, positions := NewTiling(rows, cols, r.IntN(2*manyPairs)), make([]int, rows*cols), 0
+		pairs := r.IntN(2 * manyPairs)
+		tiling, covered, positions := NewTiling(rows, cols, pairs), make([]int, rows*cols), 0
 		for block := range slices.Chunk(tiling.tiles, 1+rows%tiledBlock) {
 			tiling.eachPosition(block, func(p, first, n int) {
 				has := func(s side, p int) bool { return p >= s.First() && p < s.First()+s.Positions() }
@@ -147,8 +148,8 @@ func TestTilesCover(t *testing.T) {
 				}
 			}
 		}
-		if slices.Min(covered) != 1 || slices.Max(covered) != 1 || int64(positions) != tiling.Products() {
-			t.Errorf("%dx%d: pixels are covered %d to %d times, by %d of %d positions", rows, cols, slices.Min(covered), slices.Max(covered), positions, tiling.Products())
+		if want := tiledPositions(rows, cols, pairs); slices.Min(covered) != 1 || slices.Max(covered) != 1 || positions != want {
+			t.Errorf("%dx%d: pixels are covered %d to %d times, by %d of %d positions", rows, cols, slices.Min(covered), slices.Max(covered), positions, want)
 		}
 	}
 }

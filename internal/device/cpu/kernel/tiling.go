@@ -13,7 +13,6 @@ import (
 // of channels; a plane of 14x14 takes 2.0.
 type Tiling struct {
 	rows, cols   int
-	products     int
 	down, across side // of the largest tile, which has all positions
 	// tiles are in such an order that those with any one position are adjacent.
 	tiles []tiled
@@ -62,7 +61,7 @@ func NewTiling(rows, cols, pairs int) *Tiling {
 	}
 	high, low := sides(rows, pairs)
 	wide, narrow := sides(cols, pairs)
-	t := &Tiling{rows: rows, cols: cols, products: tiledPositions(rows, cols, pairs), down: high[0], across: wide[0]}
+	t := &Tiling{rows: rows, cols: cols, down: high[0], across: wide[0]}
 	for _, kind := range [][2][]side{{high, narrow}, {high, wide}, {low, wide}, {low, narrow}} {
 		for _, down := range kind[0] {
 			for _, across := range kind[1] {
@@ -78,9 +77,6 @@ func tiledPositions(rows, cols, pairs int) int {
 	along := func(n int) int { return n + 2*((n-1)/tileLimit(n, pairs)+1) }
 	return along(rows) * along(cols)
 }
-
-// Products is the number of multiply-adds of one example for each pair of channels.
-func (t *Tiling) Products() int64 { return int64(t.products) }
 
 // transformCost is what a position costs in a transform, in multiply-adds.
 const transformCost = 7

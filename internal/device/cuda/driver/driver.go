@@ -33,6 +33,9 @@ type Error struct {
 
 func (e *Error) Error() string { return fmt.Sprintf("%s: %s (%s, %d)", e.Call, e.Text, e.Name, e.Code) }
 
+// OutOfMemory is the Code of an allocation that has no room.
+const OutOfMemory = 2
+
 // GPU is what the driver tells of one.
 type GPU struct {
 	Ordinal         int
@@ -44,7 +47,9 @@ type GPU struct {
 	ClockKHz        int // of the multiprocessors, at most
 	MemoryClockKHz  int
 	MemoryBusBits   int
-	Simulated       bool // it computes nothing: see package simulation
+	Exclusive       bool  // its compute mode lets one process at a time use it
+	Fault           error // why the driver cannot describe it; the other fields may then be empty
+	Simulated       bool  // it computes nothing: see package simulation
 }
 
 // Launch is one start of a kernel.

@@ -16,11 +16,13 @@ import (
 const (
 	clockRate           = 13 // CU_DEVICE_ATTRIBUTE_…
 	multiprocessorCount = 16
+	computeMode         = 20
 	memoryClockRate     = 36
 	memoryBusWidth      = 37
 	capabilityMajor     = 75
 	capabilityMinor     = 76
 
+	exclusiveProcess    = 3 // CU_COMPUTEMODE_EXCLUSIVE_PROCESS
 	blockingSync        = 4 // CU_CTX_SCHED_BLOCKING_SYNC: who waits for the GPU leaves the processor to others
 	dynamicSharedMemory = 8 // CU_FUNC_ATTRIBUTE_MAX_DYNAMIC_SHARED_SIZE_BYTES
 	streamNonBlocking   = 1 // the default stream does not order it
@@ -143,7 +145,7 @@ func (cu *functions) gpus() ([]GPU, error) {
 	gpus := make([]GPU, count)
 	for i := range gpus {
 		if gpus[i], err = cu.describe(i); err != nil {
-			return nil, fmt.Errorf("GPU %d: %w", i, err)
+			gpus[i] = GPU{Ordinal: i, Fault: fmt.Errorf("the driver cannot describe GPU %d: %w", i, err)}
 		}
 	}
 	return gpus, nil
@@ -168,9 +170,10 @@ func (cu *functions) describe(ordinal int) (GPU, error) {
 	if err := cu.check("cuDeviceTotalMem", cu.DeviceTotalMem_v2(&g.Memory, device)); err != nil {
 		return GPU{}, err
 	}
+	mode := 0
 	for attribute, to := range map[int32]*int{
 		clockRate: &g.ClockKHz, multiprocessorCount: &g.Multiprocessors, memoryClockRate: &g.MemoryClockKHz,
-		memoryBusWidth: &g.MemoryBusBits, capabilityMajor: &g.Major, capabilityMinor: &g.Minor,
+		memoryBusWidth: &g.MemoryBusBits, capabilityMajor: &g.Major, capabilityMinor: &g.Minor, computeMode: &mode,
 	} {
 		value, err := get(cu, "cuDeviceGetAttribute", func(v *int32) result { return cu.DeviceGetAttribute(v, attribute, device) })
 		if err != nil {
@@ -178,6 +181,7 @@ func (cu *functions) describe(ordinal int) (GPU, error) {
 		}
 		*to = int(value)
 	}
+	g.Exclusive = mode == exclusiveProcess
 	return g, nil
 }
 

@@ -4,6 +4,7 @@
 package simulation
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -18,8 +19,9 @@ import (
 
 // Machine is some GPUs of one type.
 type Machine struct {
-	Cards int
-	Lane  time.Duration // that a graph takes for each of its lanes, used or not
+	Cards  int
+	Lane   time.Duration // that a graph takes for each of its lanes, used or not
+	Memory int64         // bytes of each; 0 is an H200's
 }
 
 // Parse reads "8" or "8,200us": the number of cards, and the time of a lane. The text "" is one card that takes no time.
@@ -39,11 +41,17 @@ func Parse(text string) (m Machine, err error) {
 
 // Driver returns a driver that lists all cards. It has the clock of one, so each card needs its own.
 func (m Machine) Driver() *driver.Table {
-	c := &card{lane: m.Lane}
+	m.Memory = cmp.Or(m.Memory, 140<<30)
+	c := &card{lane: m.Lane, free: m.Memory, sizes: []int64{0}}
 	t := &driver.Table{
 		Path: "simulation", GPUs: m.gpus,
 		SetCurrent: func(driver.Context) error { return nil },
-		MemoryInfo: func() (free, total int64, _ error) { return memory, memory, nil },
+		MemoryInfo: func() (free, total int64, _ error) {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			return c.free, m.Memory, nil
+		},
+		Allocate: c.allocate, Free: c.release,
 		Function: func(_ driver.Module, name string) (f driver.Function, _ error) {
 			if name == "load" {
 				f.Handle = loadKernel
@@ -71,14 +79,11 @@ func doingNothing(f reflect.Type) reflect.Value {
 	return reflect.MakeFunc(f, func([]reflect.Value) []reflect.Value { return zeros })
 }
 
-// memory is the size of an H200's memory. All of it is always free.
-const memory = 140 << 30
-
 func (m Machine) gpus() (all []driver.GPU, _ error) {
 	for i := range m.Cards {
 		all = append(all, driver.GPU{
 			Ordinal: i, Name: "simulated, computes nothing", UUID: "simulated-" + strconv.Itoa(i), Simulated: true,
-			Memory: memory, Major: 9, Multiprocessors: 132,
+			Memory: m.Memory, Major: 9, Multiprocessors: 132,
 		})
 	}
 	return all, nil
@@ -91,6 +96,8 @@ type card struct {
 	mu      sync.Mutex
 	idle    time.Time // when all graphs so far are done
 	hosts   [][]byte  // by the upper bits of their addresses
+	free    int64     // bytes of its own memory
+	sizes   []int64   // of its allocations, likewise
 	streams []*stream
 	graphs  []int // the lanes of each
 }
@@ -101,8 +108,25 @@ type stream struct {
 	loading bool      // its last kernel was loadKernel
 }
 
-// offsetBits of a host address are the place within its allocation.
+// offsetBits of an address are the place within its allocation.
 const offsetBits = 40
+
+func (c *card) allocate(bytes int64) (driver.Address, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if bytes > c.free {
+		return 0, &driver.Error{Call: "cuMemAlloc", Code: driver.OutOfMemory, Name: "CUDA_ERROR_OUT_OF_MEMORY", Text: "out of memory"}
+	}
+	c.free, c.sizes = c.free-bytes, append(c.sizes, bytes)
+	return driver.Address(len(c.sizes)-1) << offsetBits, nil
+}
+
+func (c *card) release(at driver.Address) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.free += c.sizes[at>>offsetBits]
+	return nil
+}
 
 func (c *card) allocateHost(bytes int) ([]byte, driver.Address, error) {
 	c.mu.Lock()

@@ -77,6 +77,37 @@ func TestJoinedGPUsCanWhatOneCan(t *testing.T) {
 	}
 }
 
+// TestASmallCardGetsLessAndStopsNoOther: an example has 1 MiB of inputs and outputs, and needs as much in the arena.
+func TestASmallCardGetsLessAndStopsNoOther(t *testing.T) {
+	b := device.NewBuilder()
+	b.Output("y", b.SiLU(b.Input("x", device.Shape{C: 8, H: 128, W: 128})))
+	list := must(b.Forward())
+	for _, c := range []struct {
+		mebibytes      []int64
+		lanes, streams int
+	}{
+		{[]int64{400, 400}, 64, 4}, {[]int64{400, 80}, 16, 4}, {[]int64{400, 40}, 64, 2}, {[]int64{2, 400}, 64, 2}, {[]int64{12}, 8, 1}, {[]int64{100, 14}, 8, 3},
+		{[]int64{2, 2}, 8, 0},
+	} {
+		var gpus []device.Device
+		for _, size := range c.mebibytes {
+			gpus = append(gpus, must(cuda.New(Machine{Cards: 1, Memory: size << 20}.Driver(), cuda.Options{Precision: cuda.SIMT, Lanes: 64})))
+		}
+		dev := device.Within(device.Join(gpus), list)
+		var streams []device.Stream
+		exe, err := dev.Compile(list)
+		if err == nil {
+			for range exe.Memory().Streams(dev.Streams(8)) {
+				streams = append(streams, must(exe.NewStream()))
+			}
+			device.Close(exe)
+		}
+		if dev.Lanes() != c.lanes || len(streams) != c.streams || errors.Is(err, device.ErrNoRoom) != (c.streams == 0) {
+			t.Errorf("%v MiB: %d streams of %d lanes, want %d of %d: %v", c.mebibytes, len(streams), dev.Lanes(), c.streams, c.lanes, err)
+		}
+	}
+}
+
 // TestNoReleasedProgramHasIt: programs get their devices from package choice.
 func TestNoReleasedProgramHasIt(t *testing.T) {
 	for tags, want := range map[string]bool{"cuda": false, "simulated": true} {

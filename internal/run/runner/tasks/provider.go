@@ -48,14 +48,8 @@ func NewProvider(data inputs.Folders, threads int) *Provider {
 	return &Provider{data: data, threads: threads}
 }
 
-// New calls NewOn with the process's own device type.
+// New makes the tasks of a job on the process's device. Empty content means that the worker waits for a job, and has no tasks.
 func (w *Provider) New(content []byte) (map[string]worker.Task, error) {
-	return w.NewOn(choice.Current().Kind(), content)
-}
-
-// NewOn makes the tasks of a job on one of the device types that the process offers. Empty content means that the
-// worker waits for a job, and has no tasks.
-func (w *Provider) NewOn(kind string, content []byte) (map[string]worker.Task, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(content) == 0 {
@@ -65,9 +59,7 @@ func (w *Provider) NewOn(kind string, content []byte) (map[string]worker.Task, e
 	if err := json.Unmarshal(content, &j); err != nil {
 		return nil, fmt.Errorf("the job is damaged: %w", err)
 	}
-	if j.Kind = kind; choice.For(kind).Kind() != kind {
-		return nil, fmt.Errorf("this worker does not compute on %s", kind)
-	}
+	j.Kind = choice.Current().Kind()
 	hash := jobHash(j)
 	if w.tasks != nil && hash == w.job {
 		return w.tasks, nil

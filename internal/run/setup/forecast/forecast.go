@@ -56,6 +56,7 @@ type Forecast struct {
 	Alone          *Hours `json:"hours_alone"`
 	hours, cluster *Hours
 	classes        int
+	gpu            string // GPUBytes for people
 	summaries      string // a line for each phase
 }
 
@@ -112,7 +113,7 @@ func New(ctx context.Context, spec *config.RunSpec, o Options) (*Forecast, error
 		return nil, err
 	}
 	f.Latents = latents
-	if f.GPUBytes, err = GPUMemory(r); err != nil {
+	if f.GPUBytes, f.gpu, err = GPUMemory(r); err != nil {
 		return nil, err
 	}
 	held, heldErr := r.AtEpsilon(spec.Privacy.Epsilon)

@@ -9,6 +9,7 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/device/cuda"
 	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/phase/dpsgd"
 	"github.com/dploda/dploda/internal/run/runplan"
 )
 
@@ -56,19 +57,29 @@ func (l *Latents) Text(unit string) string {
 		l.Shape[0], l.Shape[1], l.Shape[2], l.Autoencoder, terminal.Bytes(l.MemoryBytes), terminal.Bytes(l.ImageBytes), each, terminal.Bytes(l.EncoderBytes), terminal.Bytes(l.DecoderBytes))
 }
 
-// GPUMemory is the least that fine-tuning a text-to-image base takes of a GPU's memory, in bytes; 0 for any other base.
-// It is for bfloat16 and the default micro-batch, whatever this machine has.
-func GPUMemory(r *runplan.Plan) (int64, error) {
-	if r.Network == nil || r.Base.Text == nil {
-		return 0, nil
+// GPUMemory returns the least that fine-tuning takes of a GPU's memory, in bytes, and says so to people. It is for this
+// process's GPUs. Without one it is for any in bfloat16, and only for a text-to-image base: others fit every card.
+func GPUMemory(r *runplan.Plan) (least int64, text string, _ error) {
+	w := r.Spec.Workers
+	gpu, here := dpsgd.Fitted(choice.Process().Part(0, w.Count).Device, r.Spec, w.Count, runplan.Threads(w)).(device.Bounded)
+	if r.Network == nil || !here && r.Base.Text == nil {
+		return 0, "", nil
 	}
 	list, err := r.Network.List()
 	if err != nil {
-		return 0, err
+		return 0, "", err
 	}
-	// A network that no GPU takes may still run on the processor, so it only gets no figure.
-	bytes, _ := cuda.LeastMemory(list, cuda.Options{Precision: cuda.BFloat16, Lanes: choice.DefaultBatch})
-	return bytes, nil
+	if here {
+		lanes, least := gpu.Room(list)
+		return least, fmt.Sprintf("fine-tuning needs %s of the GPU's memory in %s; %s are free, for micro-batches of %d",
+			terminal.Bytes(least), choice.Process().Precision(), terminal.Bytes(gpu.Free()), lanes), nil
+	}
+	least, err = cuda.LeastMemory(list, cuda.BFloat16)
+	if err != nil { // a network that no GPU takes may still run on the processor
+		return 0, "", nil
+	}
+	older, err := cuda.LeastMemory(list, cuda.SIMT)
+	return least, fmt.Sprintf("fine-tuning needs %s of a GPU's memory in bf16, and %s in f32-simt", terminal.Bytes(least), terminal.Bytes(older)), err
 }
 
 // GarbagePercent is how far the program lets its heap grow beyond what is live, which is half of Go's default.
@@ -126,7 +137,7 @@ func workerMemory(r *runplan.Plan) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	exe, err := choice.Current().Compile(list)
+	exe, err := device.Within(choice.Current(), list).Compile(list)
 	if err != nil {
 		return 0, err
 	}

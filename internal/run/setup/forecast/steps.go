@@ -34,7 +34,7 @@ func FinetuneStep(r *runplan.Plan, data dataset.Dataset, dev device.Device, thre
 		return nil, err
 	}
 	state, sum := learner.Parameters(), phase.Step(t, r.Training(), images)
-	return &device.Workload{Images: images, HostBytes: r.HostBytes(threads), Run: func(ctx context.Context) error {
+	return &device.Workload{Images: images, Run: func(ctx context.Context) error {
 		if err := t.SetParameters(state); err != nil {
 			return err
 		}

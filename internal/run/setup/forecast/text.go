@@ -65,7 +65,7 @@ func (f *Forecast) Text() string {
 		b.WriteString(f.Latents.Text(f.Unit) + "\n")
 	}
 	if f.GPUBytes > 0 {
-		fmt.Fprintf(&b, "fine-tuning fits a GPU of %s in bfloat16; a larger one computes more examples at once\n", terminal.Bytes(f.GPUBytes))
+		b.WriteString(f.gpu + "\n")
 	}
 	b.WriteString(f.summaries + "\n")
 	f.table(&b)

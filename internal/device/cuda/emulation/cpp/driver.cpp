@@ -148,7 +148,7 @@ API cuDeviceGetUuid_v2(char *uuid, int device) {
 }
 API cuDeviceTotalMem_v2(size_t *bytes, int) { return *bytes = memory(), OK; }
 API cuDeviceGetAttribute(int *value, int attribute, int) {
-    const std::map<int, int> h100 = {{13, 1785000}, {16, 114}, {36, 1593000}, {37, 5120}, {75, capability() / 10}, {76, capability() % 10}};
+    const std::map<int, int> h100 = {{13, 1785000}, {16, 114}, {20, (int)setting("COMPUTE_MODE", 0)}, {36, 1593000}, {37, 5120}, {75, capability() / 10}, {76, capability() % 10}};
     auto a = h100.find(attribute);
     return a == h100.end() ? INVALID_VALUE : (*value = a->second, OK);
 }
