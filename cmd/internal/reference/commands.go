@@ -3,6 +3,7 @@ package reference
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,7 +22,7 @@ func Commands(cmd *cobra.Command) []*cobra.Command {
 }
 
 func commandPage(root *cobra.Command) string {
-	var index, body strings.Builder
+	var body strings.Builder
 	group, first := "", map[string]string{}
 	for _, cmd := range Commands(root)[1:] {
 		level := "####"
@@ -30,10 +31,9 @@ func commandPage(root *cobra.Command) string {
 				group = cmd.GroupID
 				fmt.Fprintf(&body, "\n## %s\n", group)
 			}
-			index.WriteString(row(fmt.Sprintf("[%s](#%s-%[1]s)", cmd.Name(), root.Name()), cmd.Short))
 		}
 		about := markdown(cmd.Long)
-		if cmd.Parent() != root || about == "" { // else the index has the summary
+		if cmd.Parent() != root || about == "" { // else the text begins with what the summary says
 			about = strings.TrimSpace(cmd.Short + ".\n\n" + about)
 		}
 		if usage := strings.TrimSuffix(cmd.UseLine(), " [flags]"); usage != cmd.CommandPath() {
@@ -42,12 +42,12 @@ func commandPage(root *cobra.Command) string {
 		fmt.Fprintf(&body, "\n%s %s\n\n%s\n", level, cmd.CommandPath(), about)
 		body.WriteString(flagSection(cmd, first))
 		if !cmd.HasAvailableSubCommands() && strings.TrimSpace(cmd.Example) != cmd.CommandPath() {
-			fmt.Fprintf(&body, "\nExample:\n\n  %s\n", strings.ReplaceAll(cmd.Example, "\n", "\n  "))
+			fmt.Fprintf(&body, "\n  %s\n", strings.ReplaceAll(cmd.Example, "\n", "\n  "))
 		}
 	}
 	return "The exit code is 0 for success, 1 for a failure, 2 for a mistake in the command line or the config, and 3 if a signal has stopped the work.\n" +
-		"`dploda COMMAND --help` shows the usual flags, and `dploda help COMMAND` all.\n\n" +
-		tableHead("command", "") + index.String() + body.String()
+		"`dploda COMMAND --help` shows the usual flags, and `dploda help COMMAND` all. A flag that several commands have alike is described once, and the others link to it.\n" +
+		body.String()
 }
 
 var indented = regexp.MustCompile(`(?m)^ `)
@@ -69,36 +69,31 @@ func markdown(help string) string {
 // first names that command for each row.
 func flagSection(cmd *cobra.Command, first map[string]string) (text string) {
 	var table string
-	var earlier []string
-	shared := map[string][]string{}
+	var links []string
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		if f.Hidden || f.Name == "help" {
 			return
 		}
 		argument, usage := pflag.UnquoteUsage(f)
-		name, value := strings.TrimSpace("--"+f.Name+" "+argument), code(f.DefValue)
+		name := strings.TrimSpace("--" + f.Name + " " + argument)
 		if f.Shorthand != "" {
 			name = "-" + f.Shorthand + ", " + name
 		}
-		switch f.DefValue {
-		case "", "0", "0s", "false", "[]":
-			value = ""
+		if !slices.Contains([]string{"", "0", "0s", "false", "[]"}, f.DefValue) {
+			usage += " (default " + code(f.DefValue) + ")"
 		}
-		r := row(code(name), value, usage)
+		r := row(code(name), usage)
 		if at := first[r]; at == "" {
 			table, first[r] = table+r, cmd.CommandPath()
-		} else if shared[at] = append(shared[at], code("--"+f.Name)); len(shared[at]) == 1 {
-			earlier = append(earlier, at)
+		} else {
+			links = append(links, fmt.Sprintf("[`--%s`](#%s)", f.Name, strings.ReplaceAll(at, " ", "-")))
 		}
 	})
 	if table != "" {
-		text = "\n" + tableHead("flag", "default", "meaning") + table
+		text = "\n" + tableHead("flag", "meaning") + table
 	}
-	for i, at := range earlier {
-		earlier[i] = fmt.Sprintf("%s as for [%s](#%s)", strings.Join(shared[at], ", "), strings.TrimPrefix(at, "dploda "), strings.ReplaceAll(at, " ", "-"))
-	}
-	if len(earlier) > 0 {
-		text += "\nFlags " + strings.Join(earlier, "; ") + ".\n"
+	if len(links) > 0 {
+		text += "\nAlso " + strings.Join(links, ", ") + ".\n"
 	}
 	return text
 }

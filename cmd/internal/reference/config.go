@@ -107,33 +107,43 @@ func (k key) unset() bool {
 func configPage(configs []configFile) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, `A key comes from a flag, else from [the environment](environment.md#keys), else from the file, else from its
-default. A default of – is unset: the key is required, or follows from others. %s prints the
+default. A default of – is unset: the key is required, or follows from others. An optional section's defaults hold only if the config has that section. %s prints the
 values that a run would have.
 
 For completion in an editor, put a line such as %s first in the file;
 %s does.
 `, code("dploda run CONFIG --dry-run"), code("# yaml-language-server: $schema=run.schema.json"), code("dploda init"))
-	for i, c := range configs {
-		fmt.Fprintf(&b, "\n## %s\n\nJSON Schema: [%s](%[2]s).\n\n", c.title, c.schemaFile())
-		b.WriteString(c.table(""))
+	var run configFile // the other configs refer to it for what they have alike
+	for _, c := range configs {
+		fmt.Fprintf(&b, "\n## %s\n\nJSON Schema: [%s](%[2]s).\n\n%s", c.title, c.schemaFile(), c.table("", configFile{}))
 		for _, k := range c.keys {
-			if k.Section() == nil {
-				continue
+			if k.Section() != nil {
+				b.WriteString(c.describeSection(k, run))
 			}
-			fmt.Fprintf(&b, "\n### %s\n\n", strings.TrimPrefix(c.name+": "+k.Path, "run: "))
-			if i > 0 && slices.EqualFunc(c.children(k.Path), configs[0].children(k.Path), key.same) {
-				fmt.Fprintf(&b, "As [in a run](#%s).\n", strings.ReplaceAll(k.Path, ".", ""))
-				continue
-			}
-			b.WriteString(k.meaning)
-			if k.optional() {
-				b.WriteString(" The section is optional; its defaults hold where it is there.")
-			}
-			b.WriteString("\n\n" + c.table(k.Path))
 		}
+		run = configs[0]
 	}
 	return b.String()
 }
+
+// describeSection gives a heading, a sentence and a table. It is empty if the section above it is as in a run.
+func (c configFile) describeSection(k key, run configFile) string {
+	asInRun := func(path string) bool { return slices.EqualFunc(c.children(path), run.children(path), key.same) }
+	heading := fmt.Sprintf("\n### %s\n\n", strings.TrimPrefix(c.name+": "+k.Path, "run: "))
+	switch above, _, nested := strings.CutLast(k.Path, "."); {
+	case nested && asInRun(above) && asInRun(k.Path):
+		return ""
+	case asInRun(k.Path):
+		return heading + "As " + inRun(k.Path) + ".\n"
+	case k.Owner == reflect.TypeFor[config.Superseded](): // no new config may have it
+		return "\n" + k.meaning + "\n"
+	case k.optional():
+		return heading + k.meaning + " It is optional.\n\n" + c.table(k.Path, run)
+	}
+	return heading + k.meaning + "\n\n" + c.table(k.Path, run)
+}
+
+func inRun(section string) string { return "[in a run](#" + strings.ReplaceAll(section, ".", "") + ")" }
 
 // children are the keys of a section; "" is the file's top.
 func (c configFile) children(section string) []key {
@@ -142,17 +152,25 @@ func (c configFile) children(section string) []key {
 
 var shortType = strings.NewReplacer("a list, each a whole number", "integers", "a list, each a number", "numbers", "a list, each a section", "sections", "a list, each ", "list of ", "a whole number", "integer", "a number", "number")
 
-func (c configFile) table(section string) string {
-	table := tableHead("key", "type", "default", "limits", "meaning")
+// table has the keys of a section that are not as in run.
+func (c configFile) table(section string, run configFile) string {
+	table, shared := tableHead("key", "values", "default", "meaning"), ""
 	for _, k := range c.children(section) {
 		if k.Section() != nil {
 			continue
 		}
-		value := "–"
+		if slices.ContainsFunc(run.children(section), func(r key) bool { return r.Path == k.Path && k.same(r) }) {
+			shared = "\nThe other keys are as " + inRun(section) + ".\n"
+			continue
+		}
+		values, value := shortType.Replace(k.Type()), "–"
+		if k.limits != "" {
+			values += ": " + k.limits
+		}
 		if !k.unset() {
 			value = code(k.Text())
 		}
-		table += row(code(k.Path), shortType.Replace(k.Type()), value, k.limits, k.meaning)
+		table += row(code(k.Path), values, value, predicate(code(k.Path), k.meaning))
 	}
-	return table
+	return table + shared
 }

@@ -50,18 +50,17 @@ overrides the file, and adds the key's section where that is absent. Each comman
 ## Variables
 
 `, code("DPLODA_"), code("_"), config.Variable("privacy.epsilon"), config.Override{Key: "privacy.epsilon", Source: config.Variable("privacy.epsilon"), Value: "3", Was: "10"})
-	b.WriteString(tableHead("variable", "default of", "meaning"))
+	b.WriteString(tableHead("variable", "meaning"))
 	meanings := src.variables()
 	for _, name := range slices.Sorted(maps.Keys(meanings)) {
-		flags, usage := flagsOf(root, name)
 		meaning := meanings[name]
-		if usage != "" {
-			meaning = usage
+		if flags := flagsOf(root, name); flags != nil {
+			meaning = "gives the default of " + strings.Join(flags, " and ") + "."
 		}
 		if meaning == "" && !strings.HasPrefix(name, "DPLODA_") {
 			meaning = "as for other programs"
 		}
-		b.WriteString(row(code(name), strings.Join(flags, ", "), meaning))
+		b.WriteString(row(code(name), meaning))
 	}
 	b.WriteString("\n## Files\n\n" + describedFiles)
 	others := ""
@@ -86,17 +85,15 @@ func (c constant) isUsersFile() bool {
 	return strings.HasSuffix(c.name, "File") && c.name[0] <= 'Z' && strings.Contains(c.value, ".")
 }
 
-// flagsOf returns the flags whose help names a variable, and the first one's help.
-func flagsOf(root *cobra.Command, variable string) (flags []string, usage string) {
+// flagsOf returns the flags whose help names a variable.
+func flagsOf(root *cobra.Command, variable string) (flags []string) {
 	named := regexp.MustCompile(`\$` + variable + `\b`)
 	for _, cmd := range Commands(root) {
 		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 			if name := code("--" + f.Name); named.MatchString(f.Usage) && !slices.Contains(flags, name) {
-				if flags = append(flags, name); usage == "" {
-					usage = f.Usage
-				}
+				flags = append(flags, name)
 			}
 		})
 	}
-	return flags, usage
+	return flags
 }
