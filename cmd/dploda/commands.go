@@ -12,18 +12,12 @@ func addCommands(root *cobra.Command) {
 	add(newInit(), "init pictures --nominal-size 20000 --out run.yaml")
 	add(computing(newPlan()), "plan run.yaml --epsilon 1,3,10")
 	add(computing(newRun()), "run run.yaml --dry-run", "run run.yaml --data pictures --out run/first")
-	add(computing(newCompare()), "compare examples/compare-mnist.yaml --data mnist --dry-run")
-	add(newBases(), "bases")
-	add(computing(newDenoise()), "denoise builtin:general --data public-pictures")
-	add(computing(newPretrain()), "pretrain examples/pretrain-drawn.yaml --out bases/drawn")
-	add(computing(newFeatures()), "features examples/pretrain-drawn.yaml --out features.safetensors")
 
 	add = group(root, "Results")
 	add(computing(newSample()), "sample --run run/demo --n 1000 --seed 2 --out more")
 	add(computing(newExport()), "export --format diffusers --run run/demo --out exported")
 	add(computing(newAccuracy()), "accuracy run.yaml")
 	add(computing(newRetrain()), "retrain --run run/demo --n 20000 --out retrained")
-	add(computing(newSteer()), "steer --run run/demo --data public-pictures --out steered")
 	add(newNearest(), "nearest run.yaml")
 	add(newInspect(), "inspect run/demo/share/adapter.safetensors", "inspect data pictures")
 
@@ -32,6 +26,11 @@ func addCommands(root *cobra.Command) {
 	add(newLedger(), "ledger show", "ledger verify run/demo/share/privacy.json", "ledger export --out ledger.export", "ledger close 3e23e8160039594a33894f6564e1b134")
 	add(newAccount())
 	add(computing(newAudit()), "audit --quick")
+
+	add = group(root, "Experiments and base models")
+	add(computing(newCompare()), "compare examples/compare-mnist.yaml --data mnist --dry-run")
+	add(newBases(), "bases")
+	add(computing(newPretrain()), "pretrain examples/pretrain-drawn.yaml --out bases/drawn")
 
 	add = group(root, "Several sites")
 	add(newSites(), "sites trial", "sites host images --site north --sites 3 --relay ws://LOGIN@relay:7500 --nominal-size 1500",
@@ -61,8 +60,13 @@ func addCommands(root *cobra.Command) {
 	add(newLeader(), "leader transfer")
 	add(newCheckpoint(), "checkpoint list", "checkpoint verify", "checkpoint export backup.dploda", "checkpoint restore backup.dploda --state new-state --newest")
 
+	add = group(root, "Tools for developers")
+	add(computing(newDenoise()), "denoise builtin:general --data public-pictures")
+	add(computing(newFeatures()), "features examples/pretrain-drawn.yaml --out features.safetensors")
+	add(computing(newSteer()), "steer --run run/demo --data public-pictures --out steered")
+	add(newChaos(), "chaos --seed 1 --duration 10m")
+
 	add = group(root, "Diagnostics")
 	add(computing(newVersion()), "version")
 	add(newHealth(), "health --ready")
-	add(newChaos(), "chaos --seed 1 --duration 10m")
 }
