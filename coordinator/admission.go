@@ -33,7 +33,7 @@ func (c *Coordinator) admit(ctx context.Context, term uint64) error {
 	if err != nil {
 		return err
 	}
-	if p.admit.Exchange != nil {
+	if p.admit.Exchange != nil || p.attach != nil {
 		if err := c.store.RequireLogVersion(); err != nil {
 			return err
 		}
@@ -142,7 +142,8 @@ func (c *Coordinator) rejoin(ctx context.Context, r ledger.RunView) error {
 	return nil
 }
 
-// sameImages compares the images with the version that the run was admitted with. A coordinator without a fleet does not train, and so needs no images.
+// sameImages compares the images with the version that the run was admitted with, and with the withdrawals. A
+// coordinator without a fleet does not train, and so needs no images.
 func (c *Coordinator) sameImages(ctx context.Context, then ledger.Admit) error {
 	if then.Version == (ledger.VersionID{}) || c.opt.Fleet == nil {
 		return nil
@@ -162,10 +163,16 @@ func (c *Coordinator) sameImages(ctx context.Context, then ledger.Admit) error {
 	if err != nil {
 		return err
 	}
-	if !slices.Equal(tags.Images(known), tags.Images(now)) {
+	if hasOthers(now, known) {
 		return errOtherImages(c.run)
 	}
-	return nil
+	return c.refuseWithdrawn(ctx)
+}
+
+// hasOthers reports whether a run's tags hold an image that its record lacks. Fewer images are no harm: somebody may
+// have withdrawn.
+func hasOthers(now []tags.Tag, known tags.Record) bool {
+	return slices.ContainsFunc(tags.Images(now), func(tag tags.Tag) bool { return !tags.Has(known.Tags, tag) })
 }
 
 func errOtherImages(run ledger.RunID) error {
@@ -182,7 +189,7 @@ type placement struct {
 	// attach makes the images part of the domain. Their tags must be durable first.
 	attach *ledger.Attach
 	store  *tags.Store
-	sorted []tags.Tag
+	record tags.Record
 }
 
 // place finds the run's domain and version. It tries the entries on a copy of the ledger, so that a refused run leaves
@@ -215,6 +222,9 @@ func (c *Coordinator) place(ctx context.Context, a ledger.Admit) (*placement, er
 	if err := p.findVersion(ctx, view, c); err != nil {
 		return nil, err
 	}
+	if err := c.refuseWithdrawn(ctx); err != nil {
+		return nil, err
+	}
 	if p.attach != nil {
 		p.attach.Prev = trial.Head()
 		if err := domain.Try(trial, *p.attach); err != nil {
@@ -227,8 +237,8 @@ func (c *Coordinator) place(ctx context.Context, a ledger.Admit) (*placement, er
 	return p, nil
 }
 
-// findVersion compares the images with those of every domain. It refuses images of another domain, without saying how
-// many are shared.
+// findVersion compares the images with those of every domain. It refuses images of another domain, and units that
+// regroup earlier ones, without saying how many.
 //
 // Every run attaches a version of its own, under the run's id, even if the domain knows all its images. If a version
 // were attached only when an image came or went, the ledger, and the number of its entries in each statement, would
@@ -259,20 +269,19 @@ func (p *placement) findVersion(ctx context.Context, view ledger.View, c *Coordi
 	if p.store, err = tags.Open(o.StateDir, versions); err != nil {
 		return err
 	}
-	if p.sorted, err = o.Run.Tags(p.store.Key()); err != nil {
+	family, _ := domain.SplitCohort(p.admit.Domain)
+	hasEarlier := slices.ContainsFunc(domain.Cohorts(view, family), func(d ledger.DomainView) bool { return len(d.Versions) > 0 })
+	if p.record, err = o.Run.record(p.store.Key(), hasEarlier); err != nil {
 		return err
 	}
-	own, attached, like := ledger.VersionID(p.admit.Run), false, p.sorted
+	own, attached, like := ledger.VersionID(p.admit.Run), false, p.record.Tags
 	if o.Run.Likenesses != nil && versions > len(owner.Versions) {
 		if like, err = o.Run.Likenesses(p.store.Key()); err != nil {
 			return err
 		}
 	}
-	names, err := o.Run.nameTags(p.store.Key())
-	if err != nil {
-		return err
-	}
-	family, _ := domain.SplitCohort(p.admit.Domain)
+	like, namesAndFlat := tags.Images(like), withinDomain(p.record.Units)
+	var earlier []tags.Record
 	for _, d := range view.Domains {
 		first, cohort := domain.SplitCohort(d.Register.Domain)
 		for _, v := range d.Versions {
@@ -281,34 +290,56 @@ func (p *placement) findVersion(ctx context.Context, view ledger.View, c *Coordi
 				return err
 			}
 			switch same := d.Register.Domain == p.admit.Domain; {
-			case !same && first == family && (tags.Share(other, like) || tags.Share(other, names)):
-				return p.store.Overlap(errOtherCohort(first, cohort), other)
-			case !same && tags.Share(other, like):
-				return p.store.Overlap(errShared(d.Register.Domain, o.Run.Public), other)
-			case v == own && !slices.Equal(tags.Images(other), tags.Images(p.sorted)):
+			case !same && first == family && (tags.Share(other.Tags, like) || tags.Share(other.Tags, namesAndFlat)):
+				return p.store.Overlap(errOtherCohort(first, cohort), other.Tags)
+			case !same && tags.Share(other.Tags, like):
+				return p.store.Overlap(errShared(d.Register.Domain, o.Run.Public), other.Tags)
+			case v == own && hasOthers(p.record.Tags, other):
 				return errOtherImages(p.admit.Run)
 			case v == own: // attached by a process that ended before its Admit
 				attached = true
+			case same && domain.Spends(view, v):
+				earlier = append(earlier, other)
 			}
 		}
 	}
 	if o.Run.Public {
 		return nil
 	}
-	p.sorted = tags.Merge(p.sorted, names)
+	// The ledger has the better words for a run of the other kind of unit.
+	if moved := tags.Regrouped(earlier, p.record.Units); moved != nil && owner.Register.Unit == p.admit.Unit {
+		return p.store.Overlap(tags.ErrRegrouped, moved)
+	}
 	if p.admit.Version = own; !attached {
 		p.attach = &ledger.Attach{Domain: p.admit.Domain, Version: own}
 	}
 	return nil
 }
 
-// nameTags returns the tags of the names of the run's units, in ascending order.
-func (r RunIdentity) nameTags(key []byte) ([]tags.Tag, error) {
-	if r.UnitNames == nil || r.Public {
-		return nil, nil
+// record returns what the state folder is to keep of the run's images.
+func (r RunIdentity) record(key []byte, likenesses bool) (tags.Record, error) {
+	if r.Units != nil && !r.Public {
+		if units, err := r.Units(key, likenesses); units != nil || err != nil {
+			return tags.NewRecord(units, r.Settings), err
+		}
 	}
-	names, err := r.UnitNames()
-	return tags.OfNames(key, names), err
+	sorted, err := r.Tags(key)
+	return tags.Record{Tags: sorted, Settings: r.Settings}, err
+}
+
+// withinDomain returns, in ascending order, the tags that tell a unit only within its data domain: its name, and its
+// images if all are flat.
+func withinDomain(units []tags.Unit) []tags.Tag {
+	var all []tags.Tag
+	for _, u := range units {
+		if u.Name != (tags.Tag{}) {
+			all = append(all, u.Name)
+		}
+		if u.Flat() {
+			all = append(all, u.Marks()...)
+		}
+	}
+	return tags.Merge(all)
 }
 
 func errOtherCohort(domain string, cohort int) error {
@@ -333,7 +364,7 @@ func (p *placement) settle(ctx context.Context, c *Coordinator, term uint64) err
 	if p.attach == nil {
 		return nil
 	}
-	if err := p.store.Prepare(p.attach.Version, p.sorted, c.opt.Run.Settings); err != nil {
+	if err := p.store.Prepare(p.attach.Version, p.record); err != nil {
 		return err
 	}
 	if err := c.store.publishTags(ctx, term, p.attach.Version); err != nil {

@@ -233,11 +233,20 @@ func (mig *migration) mark() (raft.ServerID, error) {
 	return id, mig.interrupt("marked")
 }
 
-// copyFiles copies the key and the tags of the site's images, and the secrets and files of its unfinished runs. It
+// copyFiles copies the site's tags, withdrawals and their key, and the secrets and files of its unfinished runs. It
 // lists in mig.agreed the files that the cluster's log must name.
 func (mig *migration) copyFiles() error {
 	if err := mig.copyPrivate(tagsKey); err != nil {
 		return err
+	}
+	withdrawals, err := tags.Withdrawals(mig.from.State)
+	if err != nil {
+		return err
+	}
+	for _, name := range withdrawals {
+		if err := errors.Join(checkpoint.MakeDirectory(filepath.Dir(mig.there(name))), mig.copyPrivate(name)); err != nil {
+			return err
+		}
 	}
 	for _, v := range versionsOf(mig.view) {
 		// If a process ended before it confirmed a version, the tags are still in the pending file.

@@ -40,9 +40,9 @@ type RunIdentity struct {
 	// Likenesses returns, in ascending order, the tags that the images would have if other programs had saved them. It
 	// is called once, before admission, if another domain has images. If it is nil, only Tags are compared.
 	Likenesses func(key []byte) ([]tags.Tag, error)
-	// UnitNames returns the names of the run's units, such as patient ids; only their tags are stored. It is nil if
-	// they have no names.
-	UnitNames func() ([]string, error)
+	// Units returns the units of the same images, with likenesses if asked. It is nil, or returns nil, if they are
+	// made up.
+	Units func(key []byte, likenesses bool) ([]tags.Unit, error)
 	// Settings are kept beside the tags, for later cohorts to inherit.
 	Settings []byte
 }

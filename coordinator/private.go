@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/replica/jobs"
 	"github.com/dploda/dploda/internal/system/disk"
 )
@@ -31,7 +32,7 @@ func (s *Store) SweepKeys() (over []jobs.ID, err error) {
 
 // Gather fetches the files that all replicas should have:
 //
-//   - the key and the tags of the site's images,
+//   - the tags of the site's images, the withdrawals, and their key,
 //   - the secrets and identities of unfinished runs, and
 //   - the checkpoints and sums of runs that were carried into the cluster and have not continued yet.
 //
@@ -48,7 +49,7 @@ func (s *Store) Gather(ctx context.Context) error {
 		}
 	}
 	for _, a := range s.Jobs().Agreed {
-		if !needed[a.Path] {
+		if !needed[a.Path] && !tags.IsWithdrawal(a.Path) {
 			continue
 		}
 		b, _ := readAgreed(filepath.Join(s.stateDir, filepath.FromSlash(a.Path)), a.Hash)

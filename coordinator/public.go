@@ -241,7 +241,7 @@ func (s *Store) refusePrivate(ctx context.Context, tagsOf func(key []byte) ([]ta
 			if err != nil {
 				return err
 			}
-			if tags.Share(other, ours) {
+			if tags.Share(other.Tags, ours) {
 				return fmt.Errorf("images that are declared public (data.public) belong to the private data domain %q: a base is trained without noise, and must not see them; take them out", d.Register.Domain)
 			}
 		}

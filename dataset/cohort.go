@@ -7,12 +7,10 @@ import (
 	"maps"
 	"os"
 	"path"
-	"regexp"
 	"slices"
 
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/regions"
-	"github.com/dploda/dploda/internal/data/table"
 	"github.com/dploda/dploda/internal/format/plaintext"
 	"github.com/dploda/dploda/internal/format/terminal"
 )
@@ -126,15 +124,19 @@ func (o *Opened) lacks(listed map[string]bool, file string) error {
 		file, terminal.Count(len(missing), "image"), slices.Min(slices.Collect(maps.Keys(missing))), renewCohort)
 }
 
-// Whole returns the images and units of the whole folder, given those of a cohort. It returns any others as they are.
+// Whole returns the images and units of the whole folder, given those of a part of it. It returns any others as they are.
 func (o *Opened) Whole(units *Units) (*Opened, *Units) {
 	if o.whole == nil {
 		return o, units
 	}
-	if units.withCopies != nil {
-		return o.whole, units.whole.WithoutCopies(o.whole)
+	once := units.withCopies != nil
+	for o.whole != nil {
+		o, units = o.whole, units.whole
 	}
-	return o.whole, units.whole
+	if once {
+		units = units.WithoutCopies(o)
+	}
+	return o, units
 }
 
 // keepSeries drops the DICOM series of which no file is read, with the files that they pass over.
@@ -201,39 +203,4 @@ func (u *Units) restrictedTo(images []int) *Units {
 	part.images = grouped.images
 	part.starts = grouped.starts
 	return &part
-}
-
-// ownUnitName matches the results of roster.ownUnit.
-var ownUnitName = regexp.MustCompile(`^own-[0-9a-f]{32}$`)
-
-// Identifiers returns, for each image, the name by which its unit is known in any later data set.
-// It is "" where the data name none: a path may be another person's next time. Names are folded,
-// since the next export may write the patient 0042 as 42 or 42.0.
-func (g Grouping) Identifiers(o *Opened) ([]string, error) {
-	if g == (Grouping{}) {
-		return make([]string, o.Len()), nil
-	}
-	names, err := g.Names(o)
-	for i, name := range names {
-		if ownUnitName.MatchString(name) {
-			names[i] = ""
-		} else {
-			names[i] = "=" + table.Fold(table.ClassName(name)) // "0" folds to nothing
-		}
-	}
-	return names, err
-}
-
-// ImageTags are the tags of one image.
-type ImageTags struct {
-	Stored     [16]byte   // as in Tags
-	Likenesses [][16]byte // as in Likenesses, and those of its mirror image
-}
-
-// TagsByImage returns the tags of each image.
-func (o *Opened) TagsByImage(key []byte) ([]ImageTags, error) {
-	const mirrored = 2 // an orientation
-	return eachStored(o, func(p codec.Image) ImageTags {
-		return ImageTags{storedTag(p, key), append(likenessesOf(p, key), likenessesOf(p.Upright(mirrored), key)...)}
-	})
 }

@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -36,6 +37,8 @@ type Grouping struct {
 	Array string
 	// EmptyIsOwn makes each image with an empty cell in File a unit of its own.
 	EmptyIsOwn bool
+	// Lenient makes each file a unit of its own for which the rest names none.
+	Lenient bool
 }
 
 // Of are the units of a data set's images. Its errors hold no text of a file, which may name
@@ -119,6 +122,22 @@ func (g Grouping) of(r roster) (*Units, error) {
 
 // named groups a roster of files.
 func (g Grouping) named(r roster) (*Units, error) {
+	if !g.Lenient || r.unsure {
+		return g.declared(r)
+	}
+	r.unsure = true
+	u, err := g.declared(r)
+	if err != nil || len(u.images) == r.n {
+		return u, err
+	}
+	c := newCollector(r.n)
+	for i := range r.n {
+		c.add(i, i, cmp.Or(u.nameOf(i), r.ownUnit(i)))
+	}
+	return c.units(), nil
+}
+
+func (g Grouping) declared(r roster) (*Units, error) {
 	switch {
 	case g.File != "" && r.split == Test:
 		return g.readHeldOut(r)

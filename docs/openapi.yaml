@@ -211,6 +211,16 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/Done"}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/domains/{name}/withdrawals:
+    post:
+      tags: [privacy]
+      operationId: withdrawPerson
+      summary: Keep a person out of all further steps, as 'dploda domain withdraw' does
+      parameters: [{name: name, in: path, required: true, schema: {type: string}}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/WithdrawnPerson"}}}}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/ledger:
     get:
       tags: [privacy]
@@ -598,6 +608,13 @@ components:
       properties:
         epsilon: {type: number}
         reason: {type: string}
+
+    WithdrawnPerson:
+      type: object
+      required: [id, tags]
+      properties:
+        id: {type: string, description: 32 random hexadecimal digits}
+        tags: {type: string, contentEncoding: base64, description: "the keyed hashes of the person's names and images, 16 bytes each"}
 
     TokenRequest:
       type: object

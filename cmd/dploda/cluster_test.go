@@ -204,11 +204,12 @@ func (r *fakeReplica) Ledger() []byte {
 	return ledger.Export(r.ledger.Events())
 }
 
-func (*fakeReplica) Began(jobs.ID, jobs.Hash) bool                        { return false }
-func (r *fakeReplica) Register(context.Context, api.NewDomain) error      { return nil }
-func (r *fakeReplica) Revise(context.Context, string, api.Revision) error { return nil }
-func (r *fakeReplica) CloseRun(context.Context, string) error             { return nil }
-func (r *fakeReplica) TransferLeadership(context.Context, string) error   { return nil }
+func (*fakeReplica) Began(jobs.ID, jobs.Hash) bool                                        { return false }
+func (r *fakeReplica) Register(context.Context, api.NewDomain) error                      { return nil }
+func (r *fakeReplica) Revise(context.Context, string, api.Revision) error                 { return nil }
+func (r *fakeReplica) WithdrawPerson(context.Context, [16]byte, string, [][16]byte) error { return nil }
+func (r *fakeReplica) CloseRun(context.Context, string) error                             { return nil }
+func (r *fakeReplica) TransferLeadership(context.Context, string) error                   { return nil }
 func (r *fakeReplica) Certify(worker string, key ed25519.PublicKey) (certs.Grant, error) {
 	return r.enroller.Admit(key, worker)
 }

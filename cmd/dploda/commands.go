@@ -22,7 +22,8 @@ func addCommands(root *cobra.Command) {
 	add(newInspect(), "inspect run/demo/share/adapter.safetensors", "inspect data pictures")
 
 	add = group(root, "Privacy")
-	add(newDomain(), "domain register patients --epsilon 10 --delta 1e-5", "domain show patients", "domain revise patients --epsilon 12 --reason second-study")
+	add(newDomain(), "domain register patients --epsilon 10 --delta 1e-5", "domain show patients", "domain revise patients --epsilon 12 --reason second-study",
+		"domain lookup patients --id patient17", "domain withdraw patients --id patient17")
 	add(newLedger(), "ledger show", "ledger verify run/demo/share/privacy.json", "ledger export --out ledger.export", "ledger close 3e23e8160039594a33894f6564e1b134")
 	add(newAccount())
 	add(computing(newAudit()), "audit --quick")

@@ -101,7 +101,7 @@ const clusterPlace = "the cluster's ledger"
 
 func newDomain() *cobra.Command {
 	cmd := parent("domain", "Manage data domains: one privacy budget for all runs on the same images",
-		newDomainRegister(), newDomainShow(), newDomainRevise())
+		newDomainRegister(), newDomainShow(), newDomainRevise(), newDomainLookup(), newDomainWithdraw())
 	cmd.Long = `domain keeps the site's data domains. A domain is a name for the images of the
 same people, with one privacy budget (ε, δ) for everything that is ever computed
 on them: every run on private images names its domain (privacy.domain), and the

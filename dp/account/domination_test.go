@@ -117,3 +117,42 @@ func TestMargin(t *testing.T) {
 		t.Errorf("at its own ε a sampled run has the margin %v, %v", got, err)
 	}
 }
+
+// A unit may be added to one run and removed from another, which the accountant never composes: docs/mechanism.md,
+// "Adding to one run, removing from another".
+func TestMixedDirectionsStayWithinEpsilon(t *testing.T) {
+	t.Parallel()
+	const delta = 1e-5
+	// atLeast is a lower bound on the δ of two runs, each in its own direction.
+	atLeast := func(epsilon float64, runs []Event, directions ...direction) (sum float64) {
+		var all histogram
+		for i, e := range runs {
+			all = all.compose(pair{directions[i], e.SampleRate, e.NoiseMultiplier}.lower().power(e.Steps))
+		}
+		for i := range all.p {
+			sum += max(0, all.p[i]-math.Exp(epsilon)*all.q[i])
+		}
+		return sum
+	}
+	events := []Event{{0.02, 0.8, 40}, {0.3, 1.5, 6}, {0.9, 3, 1}, {0.1, 4, 200}}
+	noticed := false
+	for i, first := range events {
+		for _, second := range events[i:] {
+			runs := []Event{first, second}
+			g, err := Epsilon(runs, delta, AddRemove)
+			if err != nil {
+				t.Fatal(err)
+			}
+			mixed := func(epsilon float64) float64 {
+				return max(atLeast(epsilon, runs, removing, adding), atLeast(epsilon, runs, adding, removing))
+			}
+			if got := mixed(g.Epsilon); got > delta {
+				t.Errorf("%v have δ %g at their ε %g", runs, got, g.Epsilon)
+			}
+			noticed = noticed || mixed(0.97*g.Epsilon) > delta
+		}
+	}
+	if !noticed {
+		t.Error("an ε that is 3 % too small would pass")
+	}
+}

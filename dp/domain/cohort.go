@@ -49,3 +49,19 @@ func OpenCohort(view ledger.View, name string) (ledger.Register, bool) {
 	}
 	return Register(name, first.Budget, first.Register.Unit, first.Register.Adjacency), true
 }
+
+// Spends reports whether a run on a version of data was charged, or still may be.
+func Spends(view ledger.View, v ledger.VersionID) bool {
+	return slices.ContainsFunc(view.Runs, func(r ledger.RunView) bool {
+		return r.Admit.Version == v && (!r.Closed || len(Spent(r)) > 0)
+	})
+}
+
+// Inherited returns the raises of the first cohort that a later one began with.
+func Inherited(view ledger.View, d ledger.DomainView) []ledger.Revise {
+	name, cohort := SplitCohort(d.Register.Domain)
+	first, _ := view.Domain(name)
+	return slices.DeleteFunc(slices.Clone(first.Revisions), func(r ledger.Revise) bool {
+		return cohort == 1 || r.Budget.EpsilonMicro > d.Register.Budget.EpsilonMicro // a budget only grows
+	})
+}

@@ -1,14 +1,15 @@
 package cluster
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/replica/jobs"
 	"github.com/dploda/dploda/internal/run/evaluate/retrain"
+	"github.com/dploda/dploda/internal/run/statedir"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
@@ -47,11 +48,12 @@ func TestAJobWhoseRunWasClosedGivesAModelWithoutItsImages(t *testing.T) {
 	s.eventually("the job is started", func() bool { return s.job(j.Job).State != jobs.StoppedAt })
 
 	share := s.results(j)
-	if !bytes.Equal(closed, must(s.client.Ledger(t.Context()))) {
-		t.Error("the ledger has changed")
+	after := must(s.client.Ledger(t.Context()))
+	if len(must(ledger.Import(after))) != len(must(ledger.Import(closed)))+1 {
+		t.Error("the ledger has gained more than the list of the share's files")
 	}
 	exported := filepath.Join(t.TempDir(), "ledger")
-	if err := os.WriteFile(exported, closed, 0o600); err != nil {
+	if err := os.WriteFile(exported, after, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	must(privacy.Verify(filepath.Join(share, "privacy.json"), exported))
@@ -61,37 +63,60 @@ func TestAJobWhoseRunWasClosedGivesAModelWithoutItsImages(t *testing.T) {
 	}
 }
 
-func TestAJobEndsWithoutItsScoreIfAnImageIsErasedAfterItsTraining(t *testing.T) {
+func TestAJobThatLacksAnImageGoesOnOnceThatIsWithdrawn(t *testing.T) {
 	testtier.Need(t, "runs a job on a cluster")
 	t.Parallel()
 	s := newTestSite(t)
-	s.coordinator("c1", nil)
+	_, c1 := s.coordinator("c1", nil)
 	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
+	s.coordinator("c2", nil)
 	s.register()
 	images := s.images(20)
-	j := s.submitWorkers(jobs.ID{1}, images, absolute(t, testBase), 2, "score: {held_out: 0.4, epsilon: 3}\nworkers: {count: 1, threads: 1}")
+	j := s.submit(images, absolute(t, testBase), 2000)
 	id := j.Job.String()
-	phases := func() []ledger.PhaseView {
-		if runs := must(ledger.Verify(must(ledger.Import(must(s.client.Ledger(t.Context())))))).Runs; len(runs) > 0 {
-			return runs[0].Phases
+	events := func() [][]byte { return must(ledger.Import(must(s.client.Ledger(t.Context())))) }
+	goesOn := func(beyond int) int {
+		s.eventually("steps are released", func() bool {
+			if now := s.job(j.Job); now.State == jobs.FailedEnd {
+				t.Fatal(now.Text)
+			}
+			p := s.status().Job
+			return p != nil && p.Stage == "finetune" && p.Done > beyond+1
+		})
+		must(s.client.Stop(t.Context(), id))
+		s.eventually("the job is stopped", func() bool { return s.job(j.Job).State.Ended() })
+		return must(ledger.Verify(events())).Runs[0].Phases[0].Commits
+	}
+	withdraw := func(file string) {
+		name := must(ledger.Verify(events())).Domains[0].Register.Domain
+		p := must(statedir.LookUp(events(), c1.State, statedir.Query{Domain: name, Images: []string{file}}))
+		err := p.Withdraw(func(id [16]byte, person []tags.Tag) error {
+			return s.client.WithdrawPerson(t.Context(), name, id, person)
+		})
+		if err != nil || len(p.Runs) != 1 {
+			t.Fatal(p.Text(), err)
 		}
-		return make([]ledger.PhaseView, 2)
 	}
 	s.worker("w1", images)
-	s.eventually("it has trained", func() bool { return phases()[0].Commits == 2 })
-	must(s.client.Stop(t.Context(), id))
-	s.eventually("the job is stopped", func() bool { return s.job(j.Job).State.Ended() })
-	if phases()[1].Commits > 0 {
-		t.Skip("it was scored before it stopped")
-	}
-	if err := os.Remove(filepath.Join(images, "train/dark/3.png")); err != nil {
+	released := goesOn(0)
+
+	erased := filepath.Join(t.TempDir(), "erased.png")
+	if err := os.Rename(filepath.Join(images, "train/dark/3.png"), erased); err != nil {
 		t.Fatal(err)
 	}
 	must(s.client.Start(t.Context(), id))
-	s.eventually("the job is started", func() bool { return s.job(j.Job).State != jobs.StoppedAt })
-	if report := must(retrain.ReadReport(s.results(j))); report.SyntheticImages != 4 || phases()[1].Charges > 0 {
-		t.Error(report.Summary("run"))
-	}
+	s.eventually("the job fails", func() bool { return s.job(j.Job).State == jobs.FailedEnd })
+	withdraw(erased)
+	must(s.client.Start(t.Context(), id))
+	released = goesOn(released)
+
+	withdraw(filepath.Join(images, "train/dark/4.png")) // which stays in the folder, and in the worker's memory
+	s.eventually("c2 leads", func() bool {
+		_ = s.client.TransferLeadership(t.Context(), s.awaitID("c2")) // the status tells
+		return s.status().Leader == "c2"
+	})
+	must(s.client.Start(t.Context(), id))
+	goesOn(released)
 }
 
 func TestANewWorkerJoinsAJobWhoseFolderHasGrownMeanwhile(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/replica/jobs"
 	"github.com/dploda/dploda/internal/run/crew"
@@ -67,6 +68,25 @@ func (c *controls) Revise(ctx context.Context, name string, r api.Revision) erro
 			return nil // asked again
 		}
 		return revision.Propose(c.store)
+	})
+}
+
+// WithdrawPerson implements api.Cluster. A run learns of withdrawals when its job begins or starts again.
+func (c *controls) WithdrawPerson(ctx context.Context, id [16]byte, name string, person [][16]byte) error {
+	return c.asLeader(ctx, func() error {
+		if _, known := c.store.View().Domain(name); !known {
+			return api.Refused{Err: fmt.Errorf("data domain %q is not registered in the cluster's ledger", name)}
+		}
+		if err := c.store.Withdraw(ctx, id, name, person); err != nil {
+			return err
+		}
+		view := c.store.Jobs()
+		j, _ := view.Job(view.Running)
+		if run, _ := c.store.View().Run(ledger.RunID(j.Run)); j.Kind != jobs.Run || j.Public || len(run.Phases) > 0 && run.Ended() {
+			return nil
+		}
+		return api.Refused{Err: fmt.Errorf("the withdrawal is recorded, but job %s runs, and reads its images as they were: "+
+			"give 'dploda stop %[1]s' and 'dploda start %[1]s'", j.Job.Short())}
 	})
 }
 

@@ -15,7 +15,6 @@ import (
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/replica/jobs"
-	"github.com/dploda/dploda/internal/run/runner"
 	"github.com/dploda/dploda/internal/run/statedir"
 	"github.com/dploda/dploda/internal/system/safeguard"
 )
@@ -142,9 +141,6 @@ func (s *scheduler) handleFailure(ctx context.Context, j jobs.Job, err error, se
 	s.log.Error("the job cannot go on here", "id", j.Job.Short(), "cause", err)
 	if errors.Is(err, statedir.ErrSecondBudget) {
 		s.attempt.ready() // so that the job fails, instead of moving to a coordinator that cannot see that ledger
-	}
-	if errors.Is(err, runner.ErrImagesNeeded) {
-		s.attempt.begin(j.Job) // it was ready only for the stages that need no image
 	}
 	leads := s.leads()
 	if !isDiskError(err) && !endsSoon(server) {

@@ -3,7 +3,6 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,7 +16,6 @@ import (
 	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/replica"
 	"github.com/dploda/dploda/internal/replica/jobs"
-	"github.com/dploda/dploda/internal/run/runner"
 	"github.com/dploda/dploda/internal/system/clock"
 )
 
@@ -25,20 +23,12 @@ import (
 type attempt struct {
 	mu  sync.Mutex
 	now api.Attempt
-	// scoreIsLost says that only the job's score is left, and that some of its images are erased or changed.
-	scoreIsLost bool
 }
 
 func (a *attempt) get() api.Attempt {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.now
-}
-
-func (a *attempt) lostScore() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.scoreIsLost
 }
 
 // begin starts an attempt. If the job is the same as before and has not ended since, what it lacked stays on record.
@@ -74,7 +64,6 @@ func (a *attempt) fail(why error, absent bool) (lacksInputs bool) {
 		return false
 	}
 	a.now.Lacks = sentence(why)
-	a.scoreIsLost = errors.Is(why, runner.ErrImagesNeeded) && errors.Is(why, runner.ErrImagesChanged)
 	a.now.Absent = absent
 	return true
 }
@@ -82,8 +71,7 @@ func (a *attempt) fail(why error, absent bool) (lacksInputs bool) {
 const successionEvery = time.Second
 
 // succession moves the lead to a coordinator that has the running job's inputs. If none has them, a
-// job that has spent nothing fails, and one that has spent ε waits for its images to come back. If only
-// its score is left, and images were erased, it ends without the score.
+// job that has spent nothing fails, and one that has spent ε waits for its images to come back.
 type succession struct {
 	*member
 	attempt  *attempt
@@ -149,7 +137,7 @@ func (s *succession) decide(ctx context.Context, heard voterStatuses) {
 		return
 	}
 	to, nobody, absent := successor(own.Job, heard)
-	run, admitted := s.store.View().Run(ledger.RunID(j.Run))
+	_, admitted := s.store.View().Run(ledger.RunID(j.Run))
 	worthWaiting := (absent || own.Absent) && (admitted || len(j.Checkpoints) > 0)
 	switch {
 	case to != "":
@@ -157,14 +145,6 @@ func (s *succession) decide(ctx context.Context, heard voterStatuses) {
 			"coordinator", replica.Name(to), "lacks", own.Lacks)
 		if err := s.store.Node().TransferLeadership(to, handOverTime); err != nil {
 			s.log.Warn("the leadership could not be handed over", "cause", err)
-		}
-	case nobody && !worthWaiting && s.attempt.lostScore() && run.Admit.Roster == nil:
-		if run.Closed { // the next attempt needs no image
-			return
-		}
-		s.log.Warn("no coordinator has the images that the job began with, so it ends without its score")
-		if err := s.store.CloseRun(run.Admit.Run); err != nil {
-			s.log.Warn("its run could not be closed", "cause", err)
 		}
 	case nobody && !worthWaiting:
 		text := fmt.Sprintf("coordinator %s: %s", s.id.Name, own.Lacks)

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/system/disk"
@@ -17,11 +18,10 @@ func (r Reader) Units(d config.Data, folder string, train dataset.Dataset) (*dat
 	if joint, ok := train.(*renumbered); ok { // units follow from the files
 		train = joint.Dataset
 	}
-	g, err := Grouping(d, folder)
+	g, err := r.grouping(d, folder)
 	if err != nil {
 		return nil, err
 	}
-	g.EmptyIsOwn = g.EmptyIsOwn || r.Lenient && g.File != ""
 	units, err := g.Of(train)
 	if opened, ok := train.(*dataset.Opened); ok && err == nil && !d.Public && !r.Begun {
 		if err := g.CheckNeighbours(opened, units); err != nil {
@@ -33,6 +33,34 @@ func (r Reader) Units(d config.Data, folder string, train dataset.Dataset) (*dat
 		return units, err
 	}
 	return units.WithoutCopies(train), nil
+}
+
+func (r Reader) grouping(d config.Data, folder string) (dataset.Grouping, error) {
+	g, err := Grouping(d, folder)
+	g.Lenient = r.Lenient && d.Grouped()
+	g.EmptyIsOwn = g.EmptyIsOwn || r.Lenient && g.File != ""
+	return g, err
+}
+
+// TagUnits is dataset.Grouping.TagUnits for a config's splits. It returns nil for images that were drawn by code.
+func (r Reader) TagUnits(d config.Data, folder string, key []byte, likenesses bool, sets ...dataset.Dataset) ([]tags.Unit, error) {
+	var files []*dataset.Opened
+	for _, set := range sets {
+		if joint, ok := set.(*renumbered); ok {
+			set = joint.Dataset
+		}
+		opened, ok := set.(*dataset.Opened)
+		if !ok {
+			return nil, nil
+		}
+		files = append(files, opened)
+	}
+	r.Lenient = r.Begun
+	g, err := r.grouping(d, folder)
+	if err != nil {
+		return nil, err
+	}
+	return g.TagUnits(key, likenesses, files...)
 }
 
 // Grouping is how a config groups the images in a folder.

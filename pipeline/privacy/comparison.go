@@ -163,6 +163,7 @@ func VerifyComparison(path, ledgerPath string) (*Verification, error) {
 		Unchecked: []string{"earlier_private_adapters", "threat_model", "version"},
 	}
 	s, f := stated.Domain, found.Domain
+	v.passInherited(stated.FileList, f)
 	v.words("data domain", domainFigures(s), domainFigures(f))
 	v.words("budget of the domain", s.budget(), f.budget())
 	v.compareFilter(s, f)

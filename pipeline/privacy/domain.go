@@ -35,7 +35,8 @@ type Domain struct {
 	// OtherCohorts are the ids of the runs on the domain's other cohorts, which share no unit with these.
 	OtherCohorts []string `json:"runs_of_other_cohorts,omitempty"`
 
-	filter Filter // also where none is in force, since stored statements have it
+	filter    Filter // also where none is in force, since stored statements have it
+	inherited int    // how many of the Revisions are the first cohort's
 }
 
 // bounded is a float64 that is null in JSON where it is not finite.
@@ -118,7 +119,9 @@ func DescribeDomain(view ledger.View, d ledger.DomainView) (*Domain, error) {
 			f.OtherCohorts = append(f.OtherCohorts, r.Admit.Run.String())
 		}
 	}
-	for _, r := range d.Revisions {
+	inherited := domain.Inherited(view, d)
+	f.inherited = len(inherited)
+	for _, r := range append(inherited, d.Revisions...) {
 		f.Revisions = append(f.Revisions, DomainRevised{r.Budget.Epsilon(), r.Reason})
 	}
 	return f, nil

@@ -71,3 +71,30 @@ func TestTheStatementSaysOnlyWhatIsTrue(t *testing.T) {
 		}
 	}
 }
+
+func TestANewCohortShowsTheRaisesThatItBeganWith(t *testing.T) {
+	t.Parallel()
+	m, _ := privateLedger(t, 1)
+	raise := func(epsilon uint64, reason string) {
+		d, _ := m.View().Domain("people")
+		r := domain.Revise(d, ledger.Budget{EpsilonMicro: epsilon * 1e6, DeltaNumerator: 1, DeltaExponent: 5}, reason)
+		r.Prev = m.Head()
+		must(t, domain.Try(m, r))
+	}
+	raise(20, "the images were poor")
+	cohort, _ := domain.OpenCohort(m.View(), "people@2")
+	cohort.Prev = m.Head()
+	must(t, domain.Try(m, cohort))
+	raise(30, "for the first cohort alone")
+	for cohort, raises := range []int{2, 1} {
+		d, err := DescribeDomain(m.View(), m.View().Domains[cohort])
+		must(t, err)
+		if len(d.Revisions) != raises || d.Revisions[0].Reason != "the images were poor" {
+			t.Errorf("%s shows %v", d.Domain, d.Revisions)
+		}
+		stored := new(Verification)
+		if stored.passInherited(nil, d); len(stored.Later) != cohort || len(d.Revisions) != raises-cohort {
+			t.Errorf("a stored statement of %s must show %v, and is told %q", d.Domain, d.Revisions, stored.Later)
+		}
+	}
+}

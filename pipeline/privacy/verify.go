@@ -98,6 +98,7 @@ func Verify(path, ledgerPath string) (*Verification, error) {
 	if stated.Settings != nil {
 		v.Unchecked = append(v.Unchecked, "settings_declared_public")
 	}
+	v.passInherited(stated.FileList, found.Domain)
 	v.compare(stated, found)
 	run, _ := then.Run(id)
 	v.compareKinds(stated.Kinds, run.Kinds)
@@ -263,6 +264,18 @@ func (v *Verification) compare(stated, found *Statement) {
 		v.compareFilter(s, f)
 	}
 	v.words("nominal number of units", fmt.Sprint(stated.NominalSize), fmt.Sprint(found.NominalSize))
+}
+
+// passInherited tells of the raises that a cohort began with, and takes them out of found, if the statement is a stored
+// one from before lists of files. Those did not show them.
+func (v *Verification) passInherited(list *FileList, found *Domain) {
+	if list != nil {
+		return
+	}
+	for _, r := range found.Revisions[:found.inherited] {
+		v.Later = append(v.Later, fmt.Sprintf("the statement does not say that the budget of %s had been raised to ε %g (%s)", found.Domain, r.Epsilon, r.Reason))
+	}
+	found.Revisions = found.Revisions[found.inherited:]
 }
 
 // compareFilter checks a domain's Rényi filter, if it has one or the statement says so.

@@ -262,6 +262,10 @@ func (f *fake) Revise(_ context.Context, name string, r Revision) error {
 	return f.call("revise %s %v", name, r)
 }
 
+func (f *fake) WithdrawPerson(_ context.Context, _ [16]byte, name string, person [][16]byte) error {
+	return f.call("withdraw %d from %s", len(person), name)
+}
+
 func (f *fake) CloseRun(_ context.Context, run string) error { return f.call("close %s", run) }
 
 func (f *fake) call(format string, args ...any) error {

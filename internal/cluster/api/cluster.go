@@ -56,6 +56,8 @@ type Cluster interface {
 	Register(ctx context.Context, d NewDomain) error
 	Revise(ctx context.Context, name string, r Revision) error
 	CloseRun(ctx context.Context, run string) error
+	// WithdrawPerson records a withdrawal; it may be asked for again.
+	WithdrawPerson(ctx context.Context, id [16]byte, name string, person [][16]byte) error
 	// AddReplica makes a coordinator a replica, one at a time.
 	AddReplica(ctx context.Context, r NewReplica) error
 	// RemoveReplica takes a replica out, for ever: it comes back under a new id.

@@ -109,6 +109,7 @@ func NewHandler(o Options) http.Handler {
 		"GET /v1/bus":                            {everybody, h.bus},
 		"POST /v1/domains":                       {operators, withBody(h.register)},
 		"POST /v1/domains/{name}":                {operators, withBody(h.revise)},
+		"POST /v1/domains/{name}/withdrawals":    {operators, withBody(h.withdrawPerson)},
 		"POST /v1/ledger/{run}/close":            {operators, h.closeRun},
 		"POST /v1/joint-runs/{run}/allow":        {coordinators, withBody(h.allow)},
 		"POST /v1/joint-runs/{run}/key":          {operators, h.siteKey},

@@ -121,7 +121,7 @@ func TestEveryFieldIsDescribed(t *testing.T) {
 		"Application": reflect.TypeFor[certs.Application](), "Admission": reflect.TypeFor[certs.Admission](), "LostWorker": reflect.TypeFor[LostWorker](), "Reserve": reflect.TypeFor[Reserve](),
 		"ImageCheckRequest": reflect.TypeFor[ImageCheckRequest](), "ImageCheck": reflect.TypeFor[ImageCheck](), "NodeImages": reflect.TypeFor[NodeImages](),
 		"SiteKey": reflect.TypeFor[SiteKey](), "Roster": reflect.TypeFor[Roster](), "RosterSite": reflect.TypeFor[RosterSite](),
-		"AllowRequest": reflect.TypeFor[AllowRequest](), "WithdrawalRequest": reflect.TypeFor[WithdrawalRequest](),
+		"AllowRequest": reflect.TypeFor[AllowRequest](), "WithdrawalRequest": reflect.TypeFor[WithdrawalRequest](), "WithdrawnPerson": reflect.TypeFor[WithdrawnPerson](),
 		"BusReply": reflect.TypeFor[BusReply](), "NewReplica": reflect.TypeFor[NewReplica](), "BaseReply": reflect.TypeFor[BaseReply](),
 	}
 	for name, s := range schemas {
@@ -259,6 +259,7 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		{operator, "POST /v1/leader/transfer", "", TransferRequest{}},
 		{operator, "POST /v1/domains", "", NewDomain{Name: "d", Epsilon: 1, Delta: 1e-5, Unit: "image", Adjacency: "add-remove"}},
 		{operator, "POST /v1/domains/{name}", "d", Revision{Epsilon: 2, Reason: "more"}},
+		{operator, "POST /v1/domains/{name}/withdrawals", "d", WithdrawnPerson{jobs.ID{1}, []byte("a tag of sixteen")}},
 		{operator, "GET /v1/ledger", "", nil},
 		{operator, "POST /v1/ledger/{run}/close", "r", nil},
 		{operator, "POST /v1/tokens", "", TokenRequest{Token: TokenHash(token.Secret[:]), Valid: 60}},

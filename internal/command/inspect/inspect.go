@@ -96,7 +96,7 @@ var fileFormats = []fileFormat{
 	{begins("PAR1"), regexp.MustCompile(`\.parquet$`), inspectParquet},
 	{begins("\x89PNG\r\n"), regexp.MustCompile(`\.png$`), inspectPNG},
 	{begins("dploda ledger events "), regexp.MustCompile(`^ledger\.export$`), inspectLedger},
-	{begins("dploda image tags "), regexp.MustCompile(`\.tags(\.pending)?$`), note("image-tags", "the keyed tags of one version of a data domain's images, private to the site")},
+	{begins("dploda image tags "), regexp.MustCompile(`\.(tags(\.pending)?|withdrawn)$`), note("image-tags", "the keyed tags of one version of a data domain's images, or of a withdrawn person, private to the site")},
 	{begins("dploda kept images "), regexp.MustCompile(`^[0-9a-f]{32}\.images$`), note("kept-images", "images of a data set as a run has decoded them, as private as their files; it may be deleted, which costs time")},
 	{begins("dploda checkpoint bundle "), regexp.MustCompile(`\.bundle$`), inspectBundle},
 	{begins("dploda sections "), regexp.MustCompile(`\.dploda$|^pretrain\.state$`), inspectSections},

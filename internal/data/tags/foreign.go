@@ -1,8 +1,6 @@
 package tags
 
 import (
-	"bytes"
-	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -44,33 +42,28 @@ func RefuseOverlap(stateDir string, versions [][16]byte, tagsOf func(key []byte)
 		if err != nil {
 			return err
 		}
-		if !Share(known, ours) {
+		if !Share(known.Tags, ours) {
 			continue
 		}
 		if err := refusal(version); err != nil {
-			return s.Overlap(err, known)
+			return s.Overlap(err, known.Tags)
 		}
 	}
 	return nil
 }
 
 // Peek is Read for a folder that another process may be using: it confirms nothing.
-func (s *Store) Peek(version [16]byte) ([]Tag, error) {
-	known, _, err := s.PeekSettings(version)
-	return known, err
-}
-
-// PeekSettings is Peek, and also returns the settings that Prepare was given. A stored version may have none.
-func (s *Store) PeekSettings(version [16]byte) (known []Tag, settings []byte, _ error) {
+func (s *Store) Peek(version [16]byte) (Record, error) {
 	b, err := os.ReadFile(s.path(version) + pending) // first, for it may be confirmed meanwhile
 	if errors.Is(err, fs.ErrNotExist) {
 		b, err = os.ReadFile(s.path(version))
 	}
 	if err != nil {
-		return nil, nil, err
+		return Record{}, err
 	}
-	if known, err = decode(s.key, version, b); err != nil {
-		return nil, nil, fmt.Errorf("the image tags in %s cannot be read, so it is unknown whether that ledger has charged these images: %w", s.path(version), err)
+	r, err := decode(s.key, version, b)
+	if err != nil {
+		return r, fmt.Errorf("the image tags in %s cannot be read, so it is unknown whether that ledger has charged these images: %w", s.path(version), err)
 	}
-	return known, bytes.TrimRight(b[frame-sha256.Size+Size*len(known):len(b)-sha256.Size], "\x00"), nil
+	return r, nil
 }

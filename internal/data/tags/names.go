@@ -18,15 +18,6 @@ func OfName(key []byte, name string) Tag {
 	return Tag(mac.Sum(slices.Clone(namePrefix)))
 }
 
-// OfNames returns the distinct tags of the names, in ascending order.
-func OfNames(key []byte, names []string) []Tag {
-	var all []Tag
-	for _, name := range slices.Compact(slices.Clone(names)) {
-		all = append(all, OfName(key, name))
-	}
-	return slices.Compact(Merge(all))
-}
-
 // Merge returns the tags of all lists in ascending order.
 func Merge(lists ...[]Tag) []Tag {
 	all := slices.Concat(lists...)

@@ -1,7 +1,5 @@
 package tags
 
-import "slices"
-
 // Overlap is the refusal of images that a data domain already has. Its text names none of them.
 type Overlap struct {
 	error
@@ -18,9 +16,6 @@ type Finder func(key []byte, known func(Tag) bool) ([]string, error)
 // Overlap adds to a refusal the ascending tags that caused it.
 func (s *Store) Overlap(refusal error, known []Tag) error {
 	return &Overlap{refusal, func(find Finder) ([]string, error) {
-		return find(s.key, func(tag Tag) bool {
-			_, found := slices.BinarySearchFunc(known, tag, compare)
-			return found
-		})
+		return find(s.key, func(tag Tag) bool { return Has(known, tag) })
 	}}
 }

@@ -6,10 +6,7 @@ package tags
 
 import (
 	"bytes"
-	"crypto/hmac"
 	"crypto/rand"
-	"crypto/sha256"
-	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -31,8 +28,6 @@ const Size = 16
 type Tag = [Size]byte
 
 const (
-	magic   = "dploda image tags 1\n"
-	frame   = len(magic) + 16 + 8 + sha256.Size // magic, version, count, and the checksum
 	keyFile = "site.key"
 	folder  = "domains"
 )
@@ -80,17 +75,15 @@ func (s *Store) path(version [16]byte) string {
 	return filepath.Join(s.stateDir, folder, hex.EncodeToString(version[:])+suffix)
 }
 
-// Prepare stores the tags, in ascending order, of a version that is about to be
-// attached to a domain; they are durable when Prepare returns. settings is a text on the
-// version's run, for PeekSettings. It lies in the same file, and so reaches every replica.
-func (s *Store) Prepare(version [16]byte, sorted []Tag, settings []byte) error {
+// Prepare stores the record of a version that is about to be attached to a domain; it is durable when Prepare returns.
+func (s *Store) Prepare(version [16]byte, r Record) error {
 	if err := disk.MakePrivate(filepath.Join(s.stateDir, folder)); err != nil {
 		return err
 	}
 	if err := disk.SyncFolder(s.stateDir); err != nil {
 		return err
 	}
-	return checkpoint.WriteFile(s.path(version)+pending, encode(s.key, version, sorted, settings))
+	return checkpoint.WriteFile(s.path(version)+pending, encode(s.key, version, r))
 }
 
 // Confirm says that the ledger holds the prepared version: from now on a ledger
@@ -102,10 +95,10 @@ func (s *Store) Confirm(version [16]byte) error {
 	return disk.SyncFolder(filepath.Join(s.stateDir, folder))
 }
 
-// Read returns the tags of a version that was attached to a domain. That they
-// are missing or damaged is an error: nothing can be admitted beside images that
+// Read returns the record of a version that was attached to a domain. That it
+// is missing or damaged is an error: nothing can be admitted beside images that
 // are not known.
-func (s *Store) Read(version [16]byte) ([]Tag, error) {
+func (s *Store) Read(version [16]byte) (Record, error) {
 	path := s.path(version)
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -114,19 +107,19 @@ func (s *Store) Read(version [16]byte) ([]Tag, error) {
 		}
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("the image tags of a version of a data domain are missing (%s): without them nobody can tell whether images were charged before; restore the file", path)
+		return Record{}, fmt.Errorf("the image tags of a version of a data domain are missing (%s): without them nobody can tell whether images were charged before; restore the file", path)
 	}
 	if err != nil {
-		return nil, err
+		return Record{}, err
 	}
-	sorted, err := decode(s.key, version, b)
+	r, err := decode(s.key, version, b)
 	if errors.Is(err, disk.ErrNewerVersion) {
-		return nil, fmt.Errorf("the image tags in %s cannot be read: %w", path, err)
+		return r, fmt.Errorf("the image tags in %s cannot be read: %w", path, err)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the image tags in %s are damaged, or another site's: %w; restore the file", path, err)
+		return r, fmt.Errorf("the image tags in %s are damaged, or another site's: %w; restore the file", path, err)
 	}
-	return sorted, nil
+	return r, nil
 }
 
 // Unknown returns the path of the confirmed tags of a version that is not among
@@ -169,8 +162,8 @@ func RefusePrivate(stateDir string, tagsOf func(key []byte) ([]Tag, error)) erro
 		if err != nil {
 			return err
 		}
-		if Share(known, ours) {
-			return s.Overlap(fmt.Errorf("images that are declared public (data.public) belong to a private data domain of %s: without its budget nothing may be made of them; take them out", stateDir), known)
+		if Share(known.Tags, ours) {
+			return s.Overlap(fmt.Errorf("images that are declared public (data.public) belong to a private data domain of %s: without its budget nothing may be made of them; take them out", stateDir), known.Tags)
 		}
 	}
 	return nil
@@ -189,59 +182,4 @@ func Share(a, b []Tag) bool {
 		}
 	}
 	return false
-}
-
-// block is what the length of a file is a multiple of. Coordinators copy it to one another,
-// and TLS hides no lengths: by 16 bytes a tag they would tell of one image more or less.
-const block = 64 << 10
-
-// encode writes the magic, the version, the number of tags in eight bytes, the
-// tags, the settings, zeros up to whole blocks, and a keyed checksum of all that.
-func encode(key []byte, version [16]byte, sorted []Tag, settings []byte) []byte {
-	b := make([]byte, 0, (frame+Size*len(sorted)+len(settings)+block-1)/block*block)
-	b = append(b, magic...)
-	b = append(b, version[:]...)
-	b = binary.BigEndian.AppendUint64(b, uint64(len(sorted)))
-	for _, t := range sorted {
-		b = append(b, t[:]...)
-	}
-	b = append(b, settings...)[:cap(b)-sha256.Size]
-	return append(b, checksum(key, b)...)
-}
-
-func decode(key []byte, version [16]byte, b []byte) ([]Tag, error) {
-	if err := disk.NewerVersion(b, magic); err != nil {
-		return nil, err
-	}
-	if len(b) < frame || string(b[:len(magic)]) != magic {
-		return nil, errors.New("they are not image tags of this version")
-	}
-	body, seal := b[:len(b)-sha256.Size], b[len(b)-sha256.Size:]
-	if !hmac.Equal(seal, checksum(key, body)) {
-		return nil, errors.New("their checksum is wrong")
-	}
-	body = body[len(magic):]
-	if [16]byte(body) != version {
-		return nil, errors.New("they belong to another version than their name says")
-	}
-	count, body := binary.BigEndian.Uint64(body[16:]), body[24:]
-	if uint64(len(body))/Size < count { // earlier versions wrote no zeros behind them
-		return nil, errors.New("their number is wrong")
-	}
-	sorted := make([]Tag, count)
-	for i := range sorted {
-		sorted[i] = Tag(body[Size*i:])
-	}
-	if !slices.IsSortedFunc(sorted, compare) {
-		return nil, errors.New("they are not in order")
-	}
-	return sorted, nil
-}
-
-// checksum is keyed apart from the tags, which begin otherwise.
-func checksum(key, body []byte) []byte {
-	mac := hmac.New(sha256.New, key)
-	mac.Write([]byte("dploda tags file\x00"))
-	mac.Write(body)
-	return mac.Sum(nil)
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 )
 
@@ -24,7 +25,7 @@ func small(bytes ...byte) (sorted []Tag) {
 // write attaches a version, as a process does that does not end meanwhile.
 func write(t *testing.T, s *Store, version [16]byte, sorted []Tag) {
 	t.Helper()
-	if err := s.Prepare(version, sorted, nil); err != nil {
+	if err := s.Prepare(version, Record{Tags: sorted}); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Confirm(version); err != nil {
@@ -45,7 +46,7 @@ func TestWriteAndRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	got, err := again.Read(version)
-	if diff := cmp.Diff(want, got); diff != "" || err != nil {
+	if diff := cmp.Diff(want, got.Tags); diff != "" || err != nil {
 		t.Fatal(diff, err)
 	}
 	for _, path := range []string{filepath.Join(dir, "site.key"), s.path(version)} {
@@ -98,7 +99,7 @@ func TestDamageIsRefused(t *testing.T) {
 	}
 	refuse("another version's", other)
 	refuse("longer", append(bytes.Clone(whole), 0))
-	refuse("made under another key", encode(make([]byte, 32), a, small(1, 2, 3), nil))
+	refuse("made under another key", encode(make([]byte, 32), a, Record{Tags: small(1, 2, 3)}))
 	if err := os.Remove(s.path(a)); err != nil {
 		t.Fatal(err)
 	}
@@ -151,13 +152,13 @@ func TestPreparedTags(t *testing.T) {
 		t.Fatal(err)
 	}
 	version, want := [16]byte{9}, small(3, 1)
-	if err := s.Prepare(version, want, nil); err != nil {
+	if err := s.Prepare(version, Record{Tags: want}); err != nil {
 		t.Fatal(err)
 	}
 	if path, err := Unknown(dir, nil); path != "" || err != nil {
 		t.Errorf("prepared tags are taken for confirmed ones: %s, %v", path, err)
 	}
-	if got, err := s.Read(version); err != nil || !slices.Equal(got, want) {
+	if got, err := s.Read(version); err != nil || !slices.Equal(got.Tags, want) {
 		t.Errorf("prepared tags of an attached version: %v, %v", got, err)
 	}
 	if path, err := Unknown(dir, [][16]byte{{1}, version}); path != "" || err != nil {
@@ -170,15 +171,20 @@ func TestPreparedTags(t *testing.T) {
 
 func FuzzDecode(f *testing.F) {
 	key, version := bytes.Repeat([]byte{1}, 32), [16]byte{5}
-	whole := encode(key, version, small(1, 2, 2), []byte("settings"))
-	f.Add(whole[:len(whole)-32])
+	for _, r := range []Record{{Tags: small(1, 2, 2)}, NewRecord(unitsOf("ann:a_ b"), []byte("settings"))} {
+		whole := encode(key, version, r)
+		if got, err := decode(key, version, whole); err != nil || !cmp.Equal(got, r, cmpopts.EquateEmpty()) {
+			f.Errorf("%v is read as %v: %v", r, got, err)
+		}
+		f.Add(whole[:len(whole)-32])
+	}
 	f.Fuzz(func(t *testing.T, body []byte) {
 		b := append(bytes.Clone(body), checksum(key, body)...) // else no mutation would pass it
-		sorted, err := decode(key, version, b)
+		r, err := decode(key, version, b)
 		if err != nil {
 			return
 		}
-		if again, err := decode(key, version, encode(key, version, sorted, nil)); err != nil || !slices.Equal(sorted, again) {
+		if again, err := decode(key, version, encode(key, version, r)); err != nil || !slices.Equal(r.Tags, again.Tags) {
 			t.Fatalf("tags that were read and written again are others: %v", err)
 		}
 	})
@@ -187,8 +193,10 @@ func FuzzDecode(f *testing.F) {
 // Who sees how long a file is, as on the network between coordinators, does not learn whether
 // one image more is in it.
 func TestLengthsTellNoCount(t *testing.T) {
-	length := func(tags int) int { return len(encode(make([]byte, 32), [16]byte{}, make([]Tag, tags), nil)) }
-	for _, images := range []int{0, 1, 300, 4000} {
+	length := func(images int) int {
+		return len(encode(make([]byte, 32), [16]byte{}, NewRecord(unitsOf(strings.Repeat("a ", images)), nil)))
+	}
+	for _, images := range []int{0, 1, 300, 3600} {
 		if length(images) != block || length(images+4096) != 2*block {
 			t.Errorf("the tags of %d images take %d bytes, of 4,096 more %d", images, length(images), length(images+4096))
 		}

@@ -112,7 +112,7 @@ func TestPretrainRefusesPrivateImages(t *testing.T) {
 		t.Fatal(err)
 	}
 	known, err := dataset.Tags(store.Key(), images)
-	err = errors.Join(err, dataset.WriteIdx(folder, dataset.Train, images), store.Prepare([16]byte{1}, known[:1], nil), store.Confirm([16]byte{1}))
+	err = errors.Join(err, dataset.WriteIdx(folder, dataset.Train, images), store.Prepare([16]byte{1}, tags.Record{Tags: known[:1]}), store.Confirm([16]byte{1}))
 	if err != nil {
 		t.Fatal(err)
 	}

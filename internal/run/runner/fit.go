@@ -46,7 +46,6 @@ type privateSteps struct {
 	models  modelSource
 
 	data                 *rundata.Data // as in prepared
-	lacking              error         // as in prepared
 	postProcessOnWorkers bool
 	spent                func(ledger.View) // RunOptions.Spent
 	intercept            interceptor
@@ -57,7 +56,7 @@ type privateSteps struct {
 func newPrivateSteps(p *prepared, account runLedger, workers *workerPool) *privateSteps {
 	return &privateSteps{
 		workspace: p.workspace, id: p.runID(), ledger: account, workers: workers, models: p.models(),
-		data: p.data, lacking: p.lacking, postProcessOnWorkers: p.identity.PostProcessOnWorkers,
+		data: p.data, postProcessOnWorkers: p.identity.PostProcessOnWorkers,
 		spent: p.opts.Spent, intercept: p.opts.intercept,
 	}
 }
@@ -69,9 +68,6 @@ func (s *privateSteps) fit(ctx context.Context) error {
 
 // score runs the phases on the held-out units. models are those to test, as phase.Models encodes them.
 func (s *privateSteps) score(ctx context.Context, models []byte) error {
-	if s.lacking != nil {
-		return s.lacking
-	}
 	return s.take(ctx, stageScore, phase.Coordinator{Classifier: models})
 }
 

@@ -35,7 +35,7 @@ type holding struct {
 const restPerRead = 10
 
 func newHolders(p *prepared, job crew.Job) *holders {
-	h := &holders{job: job, key: crew.ChallengeKey(p.identity.DataKey)}
+	h := &holders{job: job, key: crew.ChallengeKey(job.DataKey)}
 	h.reread = func() *rundata.Data {
 		source := p.source
 		source.Reader.Begun, source.Reader.Read = true, nil
@@ -43,7 +43,8 @@ func newHolders(p *prepared, job crew.Job) *holders {
 		if err != nil {
 			return nil
 		}
-		return asBegun(p.session, p.identity, data)
+		begun, _ := asBegun(p.session, p.identity, source, data)
+		return begun
 	}
 	h.begun = h.holdingOf(p.data, nil, nil)
 	h.grown = h.begun

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/binary"
@@ -11,7 +12,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/method/stored"
 	"github.com/dploda/dploda/internal/phase/dpsgd"
@@ -60,22 +63,66 @@ func draftIdentity(resolved *runplan.Plan, data *rundata.Data) *rundir.Identity 
 	return id
 }
 
-// asBegun returns data without the images that were added since the run began. It returns nil if one of the run's
-// images is gone or changed.
-func asBegun(s *session, id *rundir.Identity, data *rundata.Data) *rundata.Data {
-	if begun := data.AsBegun(id); begun != nil || id.Inventory != nil {
-		return begun
+// asBegun returns data without the images that were added since the run began, and without the people who have
+// withdrawn. It returns nil if another of the run's images is gone or changed.
+func asBegun(s *session, id *rundir.Identity, source rundata.Source, data *rundata.Data) (*rundata.Data, error) {
+	begun := data.AsBegun(id)
+	if begun == nil {
+		key, record := recordOf(s, id)
+		if id.Inventory != nil {
+			return s.withdrawn.Remaining(source, data, id, record)
+		}
+		if key != nil {
+			begun = data.AsTagged(id, key, record.Tags)
+		}
 	}
+	if begun == nil || !source.Reader.Begun { // readImages has left a new run's people out
+		return begun, nil
+	}
+	begun, _, err := s.withdrawn.LeaveOut(source, begun)
+	return begun, err
+}
+
+// recordOf returns what the state folder keeps of a run's images, and the key of those tags; nil if it has nothing.
+func recordOf(s *session, id *rundir.Identity) ([]byte, tags.Record) {
 	run, known := s.exec.intake.recorded(id)
 	state, err := s.opts.stateDir(s.Spec)
 	if !known || err != nil {
-		return nil
+		return nil, tags.Record{}
 	}
-	key, versions, err := statedir.ReadTags(state, []ledger.VersionID{run.Admit.Version})
+	stored, err := statedir.ReadTags(state, []ledger.VersionID{run.Admit.Version})
 	if err != nil {
-		return nil
+		return nil, tags.Record{}
 	}
-	return data.AsTagged(id, key, versions[run.Admit.Version].Tags)
+	return stored.Key, stored.Of[run.Admit.Version]
+}
+
+// withdrawnFrom returns the people who have withdrawn from the run's data domain.
+func withdrawnFrom(ctx context.Context, s *session) (w rundata.Withdrawn, err error) {
+	if s.Spec.Data.Public {
+		return w, nil
+	}
+	if s.opts.Replica != nil {
+		w.People, w.Store, err = s.opts.Replica.Store().Withdrawn(ctx, s.Spec.Privacy.Domain)
+		return w, err
+	}
+	state, err := s.opts.stateDir(s.Spec)
+	if err == nil {
+		family, _ := domain.SplitCohort(s.Spec.Privacy.Domain)
+		w.People, w.Store, err = tags.Withdrawn(state, family)
+	}
+	return w, err
+}
+
+// workersKey returns the key of the job's fingerprints. It changes when the run loses a unit, so that no worker
+// recalls the images that it held before.
+func (p *prepared) workersKey() []byte {
+	id := p.identity
+	if len(p.withdrawn.People) == 0 || p.data.Match(id) {
+		return id.DataKey
+	}
+	key := sha256.Sum256(slices.Concat(id.DataKey, p.data.Train.Fingerprint(id.DataKey), p.data.Scored.Fingerprint(id.DataKey)))
+	return key[:]
 }
 
 func storeIdentity(folder *rundir.Folder, id *rundir.Identity) error {
@@ -91,8 +138,8 @@ func errOtherImages(id *rundir.Identity, source rundata.Source, beginAnew string
 	if source.Spec.Data.Annotations != nil {
 		what = "the images, their masks or boxes, or their units,"
 	}
-	return fmt.Errorf("%s %w; %s. %s",
-		what, ErrImagesChanged, remedyForOtherImages(id, source, beginAnew), stored.MisreadRemedy)
+	return fmt.Errorf("%s are not those that this run began with; %s. %s",
+		what, remedyForOtherImages(id, source, beginAnew), stored.MisreadRemedy)
 }
 
 // checkSameBase refuses another base or encoder than the run began with.

@@ -83,6 +83,11 @@ func readImages(s *session, source rundata.Source) (data *rundata.Data, test dat
 	if data, err = source.Open(); err != nil {
 		return nil, nil, err
 	}
+	if !source.Reader.Begun {
+		if data, _, err = s.withdrawn.LeaveOut(source, data); err != nil {
+			return nil, nil, err
+		}
+	}
 	if s.Spec.Data.Public {
 		if test, err = source.OpenTest(); err != nil {
 			return nil, nil, err

@@ -253,10 +253,10 @@ var writers = map[string]func(t testing.TB, dir string) written{
 	"image tags": func(t testing.TB, dir string) written {
 		s, err := tags.Open(dir, 0)
 		must(t, err)
-		must(t, s.Prepare([16]byte{1}, []tags.Tag{{2}, {3}}, nil))
+		must(t, s.Prepare([16]byte{1}, tags.Record{Tags: []tags.Tag{{2}, {3}}}))
 		must(t, s.Confirm([16]byte{1}))
 		return written{filepath.Join(dir, "domains", "01"+strings.Repeat("00", 15)+".tags"), "image-tags",
-			"the keyed tags of one version of a data domain's images, private to the site", nil, nil}
+			"the keyed tags of one version of a data domain's images, or of a withdrawn person, private to the site", nil, nil}
 	},
 	"kept images": func(t testing.TB, dir string) written {
 		path := put(t, dir, strings.Repeat("0a", 16)+".images", []byte("dploda kept images 1\n and pixels"), nil)

@@ -11,7 +11,6 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/format/rundir"
-	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/run/keystore"
 	"github.com/dploda/dploda/pipeline/privacy"
@@ -131,7 +130,9 @@ func ledgerIdentity(p *prepared) (coordinator.RunIdentity, error) {
 		Settings:   p.Spec.Data.Appearance(p.Base.Traits.Image).Encode(),
 		Tags:       func(key []byte) ([]tags.Tag, error) { return dataset.Tags(key, p.allImages()...) },
 		Likenesses: func(key []byte) ([]tags.Tag, error) { return dataset.Likenesses(key, p.allImages()...) },
-		UnitNames:  func() ([]string, error) { return inputs.UnitNames(p.Spec.Data, p.opts.Data, p.allImages()...) },
+		Units: func(key []byte, likenesses bool) ([]tags.Unit, error) {
+			return p.source.Reader.TagUnits(p.Spec.Data, p.opts.Data, key, likenesses, p.allImages()...)
+		},
 	}, nil
 }
 

@@ -19,39 +19,28 @@ import (
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 
-func TestAScoredRunGivesAllButItsScoreWithoutItsImages(t *testing.T) {
+// A share without its score would tell that the erased image had been among the run's.
+func TestARunThatLacksAnImageGivesNoShareUntilItIsClosed(t *testing.T) {
 	t.Parallel()
 	spec := tinySpec(t, "batch: 16", "batch: 36", "evaluate:", "score: {held_out: 0.4, epsilon: 3}\nevaluate:")
-	for _, end := range []string{"they come back", "it is closed"} {
-		t.Run(end, func(t *testing.T) {
-			t.Parallel()
-			o := onPrivate(t, tinyImages(t, 60, 2))
-			ctx, stop := context.WithCancel(t.Context())
-			if _, err := Run(ctx, spec, o, &stopped{end: stop}); !errors.Is(err, context.Canceled) {
-				t.Fatal(err)
-			}
-			scored := func() bool {
-				_, err := Run(t.Context(), spec, o, nil)
-				must(t, err)
-				_, err = privacy.Verify(filepath.Join(o.Out, "share", "privacy.json"), "")
-				must(t, err)
-				phases := admission.SiteLedger(o.State).Runs[0].Phases
-				return released(phases[len(phases)-1])
-			}
-			aside := filepath.Join(t.TempDir(), "aside")
-			must(t, os.Rename(o.Data, aside))
-			if scored() || !disk.Exists(o.Out, "share", "samples.npz") {
-				t.Error("without images, it should have all but a score")
-			}
-			if end == "it is closed" {
-				must(t, statedir.CloseRun(o.State, admission.SiteLedger(o.State).Runs[0].Admit.Run.String()))
-			} else {
-				must(t, os.Rename(aside, o.Data))
-			}
-			if scored() == (end == "it is closed") || !disk.Exists(o.Out, "stages", rundir.StageReport) {
-				t.Error("it should be complete, with a score only if the images came back")
-			}
-		})
+	o := onPrivate(t, tinyImages(t, 60, 2))
+	ctx, stop := context.WithCancel(t.Context())
+	if _, err := Run(ctx, spec, o, &stopped{end: stop}); !errors.Is(err, context.Canceled) {
+		t.Fatal(err)
+	}
+	o.Data = onPrivate(t, tinyImages(t, 59, 2)).Data
+	statement := filepath.Join(o.Out, "share", "privacy.json")
+	if _, err := Run(t.Context(), spec, o, nil); err == nil || !strings.Contains(err.Error(), "dploda ledger close") || disk.Exists(statement) {
+		t.Fatalf("without one of its images: %v", err)
+	}
+	id := admission.SiteLedger(o.State).Runs[0].Admit.Run
+	must(t, statedir.CloseRun(o.State, id.String()))
+	_, err := Run(t.Context(), spec, o, nil)
+	must(t, err)
+	_, err = privacy.Verify(statement, "")
+	must(t, err)
+	if disk.Exists(o.State, id.String()+".key") {
+		t.Error("the run has a statement, and still its sampling secret")
 	}
 }
 
@@ -141,7 +130,7 @@ func TestARunWithoutAnInventoryFindsItsImagesByTheirTags(t *testing.T) {
 		t.Errorf("it leaves out %d images", n)
 	}
 	write("a/p10", "scan", 7)
-	if err := p.openImages(); !errors.Is(err, ErrImagesChanged) {
+	if err := p.openImages(); err == nil || !strings.Contains(err.Error(), "not those that this run began with") {
 		t.Errorf("with an image that has changed: %v", err)
 	}
 }
@@ -192,4 +181,23 @@ func TestABegunRunPassesOverNewFilesThatItCannotUse(t *testing.T) {
 			t.Errorf("with one of its own files damaged (%v), it goes on: %v", damaged, goesOn)
 		}
 	}
+}
+
+func TestAnAddedCopyDoesNotBlockAResume(t *testing.T) {
+	t.Parallel()
+	spec, o, write := patients(t)
+	spec.Data.UnitFolder, spec.Data.UnitPattern = 0, "UNIT_*"
+	must(t, errors.Join(os.RemoveAll(o.Data), os.Mkdir(o.Data, 0o700)))
+	for i := range 13 {
+		write(fmt.Sprintf("%c/all", 'a'+i%3), fmt.Sprintf("p%d_scan", i), 10+9*i)
+	}
+	spec.Data.SkipChecks = append(spec.Data.SkipChecks, config.CheckGrouping)
+	ctx, end := context.WithCancel(t.Context())
+	if _, err := Run(ctx, spec, o, &stopAt{step: 1, end: end}); !errors.Is(err, context.Canceled) {
+		t.Fatal(err)
+	}
+	write("a/all", "p99_scan", 10) // counted once, so that the fingerprint stays
+	write("a/all", "copy", 10)     // of no unit
+	_, err := Run(t.Context(), spec, o, nil)
+	must(t, err)
 }

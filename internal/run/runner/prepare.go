@@ -25,7 +25,6 @@ type prepared struct {
 	*session
 	source   rundata.Source
 	data     *rundata.Data     // nil in a run that goes on without its images
-	lacking  error             // why data is nil, if the score will still need the images
 	test     dataset.Dataset   // nil unless the images are declared public
 	features *features.Network // nil without evaluate.features
 	roster   *ledger.Roster    // nil in a run of one site
@@ -49,8 +48,8 @@ func prepareStage(ctx context.Context, s *session) (*prepared, error) {
 	if p.identity, err = storedIdentity(s); err != nil {
 		return nil, err
 	}
-	need := needOfImages(s, p.identity)
-	if err := p.identify(need); err != nil {
+	needed := needsImages(s, p.identity)
+	if err := p.identify(ctx, needed); err != nil {
 		return nil, err
 	}
 	if err := followIdentity(s, p.identity); err != nil {
@@ -62,7 +61,7 @@ func prepareStage(ctx context.Context, s *session) (*prepared, error) {
 	if p.dev, p.kinds, err = chooseDevices(s, p.identity); err != nil {
 		return nil, err
 	}
-	if need == needNow && !s.folder.Done(rundir.StageFit) {
+	if needed && !s.folder.Done(rundir.StageFit) {
 		if err := checkBeforeSpending(ctx, p); err != nil {
 			return nil, err
 		}
@@ -71,33 +70,24 @@ func prepareStage(ctx context.Context, s *session) (*prepared, error) {
 }
 
 // identify opens the images that the run needs, and creates the run's identity if it has none.
-func (p *prepared) identify(need need) (err error) {
-	if need == needNever {
+func (p *prepared) identify(ctx context.Context, needed bool) (err error) {
+	if !needed {
 		p.obs.Note("the run's private steps are over, so it reads no image")
 		if p.identity == nil { // for example on a coordinator that joined after the private steps
 			p.identity, err = p.exec.intake.newIdentity(p.session, nil)
 		}
 		return err
 	}
-	if err = p.openImages(); err == nil {
-		return nil
+	if p.withdrawn, err = withdrawnFrom(ctx, p.session); err != nil {
+		return err
 	}
-	unattended := p.exec.unattended
-	if need == needNow || p.identity == nil {
+	if err := p.openImages(); err != nil {
 		return adviseClosing(err, p.session, p.identity)
 	}
-	if unattended {
-		err = adviseClosing(err, p.session, p.identity)
-	}
-	p.lacking = fmt.Errorf("%w: %w", ErrImagesNeeded, err)
-	if unattended && p.folder.Done(stageClassifier) { // fail now, so that a coordinator which has the images can lead
-		return p.lacking
-	}
-	p.obs.Note("the private images are not as they were: the run goes on with all that needs none")
 	return nil
 }
 
-// openImages reads the data folder, and leaves out the images that were added since the run began.
+// openImages reads the data folder, and leaves out the images that are withdrawn, or were added since the run began.
 func (p *prepared) openImages() error {
 	p.obs.Stage("read the images")
 	data, test, err := readImages(p.session, p.source)
@@ -109,11 +99,12 @@ func (p *prepared) openImages() error {
 			return err
 		}
 	}
-	if p.data, p.test = asBegun(p.session, p.identity, data), test; p.data == nil {
-		return cmp.Or(data.Unusable, errOtherImages(p.identity, p.source, p.exec.beginAnew))
+	p.test = test
+	if p.data, err = asBegun(p.session, p.identity, p.source, data); p.data == nil {
+		return cmp.Or(err, data.Unusable, errOtherImages(p.identity, p.source, p.exec.beginAnew))
 	}
 	if n := len(p.data.Train.Added()) + len(p.data.Scored.Added()); n > 0 {
-		p.opts.tellOwner([]string{fmt.Sprintf("the folder has gained %s since the run began, which goes on without them",
+		p.opts.tellOwner([]string{fmt.Sprintf("the run leaves out %s, withdrawn or added since it began",
 			terminal.Count(n, "image"))})
 	}
 	return nil

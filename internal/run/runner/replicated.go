@@ -106,7 +106,7 @@ func (r *replicated) requireProof(p *prepared, job crew.Job) error {
 	if !ok || p.Spec.Data.Public || p.data == nil { // without images no step is taken
 		return nil
 	}
-	key := crew.ChallengeKey(p.identity.DataKey)
+	key := crew.ChallengeKey(job.DataKey)
 	challenge, err := json.Marshal(crew.Challenge{Config: job.Config, Data: job.Data, Key: key})
 	if err != nil {
 		return err
@@ -161,9 +161,11 @@ func (r *replicated) newIdentity(s *session, data *rundata.Data) (*rundir.Identi
 	if err := json.Unmarshal(content, id); err != nil {
 		return nil, err
 	}
-	if data != nil && asBegun(s, id, data) == nil {
-		return nil, errors.New("the images here, or their units, are not those of the other coordinators: " +
-			"every node must read the same data")
+	if data != nil {
+		if begun, err := asBegun(s, id, newSource(s.Spec, s.opts, s.exec), data); begun == nil {
+			return nil, cmp.Or(err, errors.New("the images here, or their units, are not those of the other coordinators: "+
+				"every node must read the same data"))
+		}
 	}
 	return id, s.folder.WriteFile(rundir.IdentityFile, content)
 }

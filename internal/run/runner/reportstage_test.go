@@ -178,7 +178,7 @@ func TestTestModeRefusesPrivateImages(t *testing.T) {
 	for version, private := range []dataset.Dataset{tinyImages(t, 1, 4), evaluate.Subset{Dataset: images, IDs: []int{images.Len() - 1}}, tinyImages(t, 1, 5)} {
 		known, err := dataset.Tags(store.Key(), private)
 		must(t, err)
-		must(t, store.Prepare([16]byte{byte(version)}, known, nil))
+		must(t, store.Prepare([16]byte{byte(version)}, tags.Record{Tags: known}))
 		must(t, store.Confirm([16]byte{byte(version)}))
 	}
 	spec := tinySpec(t, "kind: idx", "kind: idx, public: true", "domain: tiny, ", "")

@@ -36,6 +36,7 @@ import (
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/run/crew"
+	"github.com/dploda/dploda/internal/run/runner/rundata"
 	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/internal/system/buildinfo"
 	"github.com/dploda/dploda/internal/system/disk"
@@ -99,6 +100,8 @@ type session struct {
 	opts RunOptions
 	exec executor
 	log  *slog.Logger
+
+	withdrawn rundata.Withdrawn // read before the images are
 }
 
 // Run carries a config out, or resumes it, and returns the report.
@@ -165,7 +168,7 @@ func newSession(
 		log:      log,
 		every:    cmp.Or(opts.encodingEvery, encodingEvery),
 	}
-	return &session{workspace{resolved, folder, shown, timings, opts.TestSeed != nil}, opts, exec, log}, err
+	return &session{workspace: workspace{resolved, folder, shown, timings, opts.TestSeed != nil}, opts: opts, exec: exec, log: log}, err
 }
 
 // runStages carries out the stages that the run folder does not mark as done.
@@ -194,14 +197,6 @@ func runStages(outer context.Context, s *session) (_ *results.Report, err error)
 	}
 	in := reportInputs{id: p.runID(), identity: p.identity, ledger: account, recorder: s.exec.recorderOf(p), dev: p.dev, samples: samples, public: public}
 	in.evaluation, err = evaluateStage(ctx, w, workers, samples, public, steps.score)
-	if errors.Is(err, ErrImagesNeeded) && !s.exec.unattended {
-		steps.close()
-		rep, err := reportUnscored(ctx, w, workers, in)
-		if err == nil {
-			p.adviseOnScore()
-		}
-		return rep, err
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -137,7 +137,7 @@ func newJob(p *prepared, spec *config.RunSpec) (crew.Job, error) {
 	if job.NoImages {
 		return job, nil
 	}
-	job.DataKey = p.identity.DataKey
+	job.DataKey = p.workersKey()
 	job.Fingerprint = p.data.Train.Sequence(job.DataKey) // depends on the order, since a step's assignment names units by their indices
 	job.TestFingerprint = p.data.Scored.Sequence(job.DataKey)
 	job.Added, job.TestAdded = p.data.Train.Added(), p.data.Scored.Added()

@@ -15,15 +15,16 @@ import (
 var ErrTagsElsewhere = errors.New("this machine does not have the tags of the data domain's images: " +
 	"give the command on a coordinator's machine, or name the ledger's folder with --state")
 
-// Version is what a state folder keeps of the data that one run has read.
-type Version struct {
-	Tags     []tags.Tag
-	Settings []byte // empty for a stored run that kept none
+// Records are what a state folder knows of some versions of data.
+type Records struct {
+	Folder string
+	Key    []byte
+	Of     map[ledger.VersionID]tags.Record
 }
 
-// ReadTags returns the key and the tags of some versions of data, from the state folder or, if that
+// ReadTags reads the records of some versions of data, from the state folder or, if that
 // is "", from whichever ledger on this machine has them. It writes nothing.
-func ReadTags(state string, versions []ledger.VersionID) ([]byte, map[ledger.VersionID]Version, error) {
+func ReadTags(state string, versions []ledger.VersionID) (*Records, error) {
 	folders := []string{state}
 	if state == "" {
 		folders = Others{}.folders()
@@ -33,21 +34,19 @@ func ReadTags(state string, versions []ledger.VersionID) ([]byte, map[ledger.Ver
 		if slices.ContainsFunc(versions, func(v ledger.VersionID) bool { return !slices.Contains(here, [16]byte(v)) }) {
 			continue
 		}
-		store, err := tags.Open(dir, len(versions))
+		store, err := tags.Open(dir, max(1, len(versions)))
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
-		all := map[ledger.VersionID]Version{}
+		all := &Records{dir, store.Key(), map[ledger.VersionID]tags.Record{}}
 		for _, v := range versions {
-			known, settings, err := store.PeekSettings(v)
-			if err != nil {
-				return nil, nil, err
+			if all.Of[v], err = store.Peek(v); err != nil {
+				return nil, err
 			}
-			all[v] = Version{known, settings}
 		}
-		return store.Key(), all, nil
+		return all, nil
 	}
-	return nil, nil, ErrTagsElsewhere
+	return nil, ErrTagsElsewhere
 }
 
 // DomainWithCohorts is what 'dploda domain show' says of a domain. Its own figures are its first cohort's.

@@ -35,7 +35,8 @@ type Others struct {
 	Known   ledger.View // what that cluster's ledger holds, including what was carried into it
 }
 
-func (o Others) folders() (folders []string) {
+// localFolders returns the places on this machine where a ledger may be.
+func localFolders() (folders []string) {
 	if state, err := Dir(""); err == nil {
 		folders = append(folders, state)
 	}
@@ -45,7 +46,24 @@ func (o Others) folders() (folders []string) {
 	if identity := os.Getenv("DPLODA_IDENTITY"); filepath.Base(identity) == "operator" {
 		folders = append(folders, filepath.Join(identity, "..", "state"))
 	}
-	return slices.DeleteFunc(slices.Compact(folders), func(dir string) bool {
+	return slices.Compact(folders)
+}
+
+// CoordinatorsFolder returns the state folder of a cluster's coordinator on this machine.
+func CoordinatorsFolder(cluster, state string) (string, error) {
+	folders := localFolders()
+	if state != "" {
+		folders = []string{state}
+	}
+	at := slices.IndexFunc(folders, func(dir string) bool { return clusterOf(dir) == cluster })
+	if at < 0 {
+		return "", ErrTagsElsewhere
+	}
+	return folders[at], nil
+}
+
+func (o Others) folders() []string {
+	return slices.DeleteFunc(localFolders(), func(dir string) bool {
 		return o.State != "" && sameSite(o.State, dir) || o.Cluster != "" && clusterOf(dir) == o.Cluster || len(tags.Versions(dir)) == 0
 	})
 }

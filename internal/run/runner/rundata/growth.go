@@ -32,34 +32,35 @@ func (d *Data) Describe(key []byte) *rundir.Identity {
 
 // AsBegun returns the images and units that a run began with, or nil if one of them is gone or changed.
 func (d *Data) AsBegun(id *rundir.Identity) *Data {
-	if d.Match(id) {
+	if begun := d.WithoutAdded(id); begun.Match(id) {
+		return begun
+	}
+	return nil
+}
+
+// WithoutAdded leaves out the images that a run's inventory lacks. A stored run may have no inventory.
+func (d *Data) WithoutAdded(id *rundir.Identity) *Data {
+	if id.Inventory == nil {
 		return d
 	}
-	if id.Inventory == nil {
-		return nil
-	}
-	begun := d.Without(
+	return d.Without(
 		d.Train.inventory(id.DataKey).AddedSince(id.Inventory),
 		d.Scored.inventory(id.DataKey).AddedSince(id.TestInventory),
 	)
-	if !begun.Match(id) {
-		return nil
-	}
-	return begun
 }
 
 // AsTagged is AsBegun for a stored run without an inventory, whose images the state folder knows by their tags. The
 // fingerprint still decides. Tags say nothing about paths, so where several images are equal it first tries keeping the
 // earliest, and then the latest.
 func (d *Data) AsTagged(id *rundir.Identity, key []byte, known []tags.Tag) *Data {
-	var now [2][]dataset.ImageTags // of the training images, and of the scored ones
+	var now [2][]tags.Image // of the training images, and of the scored ones
 	for i, set := range d.Sets() {
 		opened, ok := set.(*dataset.Opened)
 		if !ok {
 			return nil
 		}
 		var err error
-		if now[i], err = opened.TagsByImage(key); err != nil {
+		if now[i], err = opened.TagsByImage(key, false); err != nil {
 			return nil
 		}
 	}
@@ -88,14 +89,30 @@ func (d *Data) AsTagged(id *rundir.Identity, key []byte, known []tags.Tag) *Data
 	return nil
 }
 
-// Without leaves out some of the training images and some of the scored ones.
+// Without leaves out some of the training images and some of the scored ones, each given in ascending order.
 func (d *Data) Without(train, scored []int) *Data {
 	if train == nil && scored == nil {
 		return d
 	}
+	if d.Whole != nil {
+		return d.Whole.Without(d.Train.inWhole(train), d.Scored.inWhole(scored))
+	}
 	part := &Data{Train: *d.Train.without(train), Scored: d.Scored.without(scored), Whole: d, apart: d.apart}
 	part.setApart()
 	return part
+}
+
+// inWhole returns the indices in Data.Whole of some of the set's images, together with those that it leaves out.
+func (s *Set) inWhole(some []int) []int {
+	all, passed := slices.Clone(s.Added()), 0
+	for _, i := range some {
+		for passed < len(s.added) && s.added[passed] <= i+passed {
+			passed++
+		}
+		all = append(all, i+passed)
+	}
+	slices.Sort(all)
+	return all
 }
 
 func (s *Set) without(added []int) *Set {

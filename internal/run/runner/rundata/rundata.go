@@ -38,7 +38,7 @@ type Data struct {
 	// Scored holds the folder's test images in a run with score.test_images, and is nil otherwise.
 	// They are as private as the training images, and only the score reads them.
 	Scored *Set
-	// Whole also has the images that the folder has gained since the run began; nil if there are none.
+	// Whole also has the images that are withdrawn, or were added since the run began; nil if there are none.
 	Whole *Data
 	// Unusable is the error for the files that Open has skipped; nil if it skipped none.
 	Unusable error

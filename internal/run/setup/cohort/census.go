@@ -12,7 +12,6 @@ import (
 	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/format/terminal"
-	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/run/statedir"
 )
@@ -27,7 +26,7 @@ type record struct {
 // register holds the records of a domain's cohorts.
 type register map[tags.Tag]record
 
-func newRegister(cohorts []ledger.DomainView, stored map[ledger.VersionID]statedir.Version) register {
+func newRegister(cohorts []ledger.DomainView, stored map[ledger.VersionID]tags.Record) register {
 	all := register{}
 	for _, d := range cohorts {
 		_, number := domain.SplitCohort(d.Register.Domain)
@@ -74,96 +73,130 @@ func (u *unit) mayJoin(number int) bool { return !hasOther(u.cohorts, number) }
 
 func (u *unit) trains() bool { return u.images[0].split == dataset.Train }
 
-// census holds a folder's units against a register.
+// census holds a folder's units against a register. It has no unit of a person who has withdrawn. Nor has it a unit
+// whose images are all flat, since nothing tells whether another cohort has read that.
 type census struct {
 	known register
-	gone  register // what the folder no longer has
+	gone  register // what the folder no longer has, though nobody withdrew it
+	sets  []*dataset.Opened
 	units []*unit
-	named map[string]*unit // a name may occur in both splits
+	named map[tags.Tag]*unit
 	// holders are the units that have each known image.
 	holders map[tags.Tag][]*unit
+	// vague says that somebody withdrew whose images no record tells.
+	vague bool
 }
 
-func takeCensus(r Request, key []byte, known register) (*census, error) {
-	c := &census{known: known, gone: maps.Clone(known), named: map[string]*unit{}, holders: map[tags.Tag][]*unit{}}
+func takeCensus(r Request, cohorts []ledger.DomainView, stored *statedir.Records) (*census, error) {
+	known := newRegister(cohorts, stored.Of)
+	c := &census{known: known, gone: maps.Clone(known), named: map[tags.Tag]*unit{}, holders: map[tags.Tag][]*unit{}}
+	units, err := c.open(r, stored.Key)
+	if err != nil {
+		return nil, err
+	}
+	withdrawn, _, err := tags.Withdrawn(stored.Folder, r.Domain)
+	if err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(c.gone, func(tag tags.Tag, _ record) bool { return withdrawn[tag] })
+	var earlier []tags.Record
+	for version, kept := range stored.Of {
+		if domain.Spends(r.Ledger, version) {
+			earlier = append(earlier, kept)
+		}
+		if names, _ := withdrawn.In(kept); kept.Units == nil && names > 0 {
+			c.vague = true
+		}
+		for _, u := range kept.Units {
+			if withdrawn.Has(u) { // with the images that are nobody's in particular
+				c.strike(u)
+			}
+		}
+	}
+	for _, u := range units {
+		if c.strike(u); !withdrawn.Has(u) && !u.Flat() {
+			c.add(u)
+		}
+	}
+	return c, c.refuseRegrouped(tags.Regrouped(earlier, slices.DeleteFunc(units, withdrawn.Has)))
+}
+
+// open returns the units of the folder's training images and, if it has any, of its test images.
+func (c *census) open(r Request, key []byte) ([]tags.Unit, error) {
 	// The run's own transform is not settled yet. This one fits every image, and the tags do not depend on it.
 	data := r.Data
 	data.Transform = config.Transform{
 		Window: config.WindowMinMax, Background: dataset.White, Channels: dataset.Grey, Resize: []int{thumbnailSide, thumbnailSide},
 	}
 	data.Annotations = nil
-	g, err := inputs.Grouping(data, r.Folder)
-	if err != nil {
-		return nil, err
-	}
 	train, err := r.Reader.Train(data, r.Folder)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.add(train.(*dataset.Opened), dataset.Train, g, key); err != nil {
-		return nil, err
-	}
+	c.sets = []*dataset.Opened{train.(*dataset.Opened)}
 	// A run that needs test images is told what is wrong with them.
 	if test, err := r.Reader.Test(data, r.Folder); err == nil {
-		_ = c.add(test.(*dataset.Opened), dataset.Test, g, key)
-	}
-	return c, nil
-}
-
-// add enters the units of a split, and strikes their names and images off those that are gone.
-func (c *census) add(o *dataset.Opened, split dataset.Split, g dataset.Grouping, key []byte) error {
-	units, err := g.Of(o)
-	if err != nil {
-		return err
-	}
-	names, err := g.Identifiers(o)
-	if err != nil {
-		return err
-	}
-	tagged, err := o.TagsByImage(key)
-	if err != nil {
-		return err
-	}
-	for i := range units.Len() {
-		u := c.unitCalled(names[units.Images(i)[0]], key)
-		for _, index := range units.Images(i) {
-			own := image{in: o, split: split, index: int(index)}
-			delete(c.gone, tagged[index].Stored)
-			for _, tag := range tagged[index].Likenesses {
-				r, ok := c.known[tag]
-				if !ok {
-					continue
-				}
-				delete(c.gone, tag)
-				own.known = append(own.known, tag)
-				u.cohorts = append(u.cohorts, r.cohorts...)
-				if !slices.Contains(c.holders[tag], u) {
-					c.holders[tag] = append(c.holders[tag], u)
-				}
-			}
-			own.isNew = own.known == nil && tagged[index].Likenesses != nil
-			u.images = append(u.images, own)
+		if units, err := r.Reader.TagUnits(data, r.Folder, key, true, train, test); err == nil {
+			c.sets = append(c.sets, test.(*dataset.Opened))
+			return units, nil
 		}
-		u.cohorts = slices.Compact(slices.Sorted(slices.Values(u.cohorts)))
 	}
-	return nil
+	return r.Reader.TagUnits(data, r.Folder, key, true, train)
 }
 
-// unitCalled returns the unit with a name, or a new one for "".
-func (c *census) unitCalled(name string, key []byte) *unit {
-	if u := c.named[name]; u != nil {
-		return u
+// strike takes a unit's name and images off those that are gone.
+func (c *census) strike(u tags.Unit) {
+	delete(c.gone, u.Name)
+	for _, i := range u.Images {
+		for _, tag := range append(i.Likenesses, i.Stored) {
+			delete(c.gone, tag)
+		}
 	}
-	u := new(unit)
-	c.units = append(c.units, u)
-	if name != "" {
-		tag := tags.OfName(key, name)
-		delete(c.gone, tag)
-		c.named[name] = u
-		u.byName = c.known[tag].cohorts
-		u.cohorts = slices.Clone(u.byName)
+}
+
+// add enters a unit. Units whose names have one tag become one.
+func (c *census) add(tagged tags.Unit) {
+	u := c.named[tagged.Name]
+	if u == nil {
+		u = &unit{byName: c.known[tagged.Name].cohorts}
+		u.cohorts, c.units = slices.Clone(u.byName), append(c.units, u)
 	}
-	return u
+	if tagged.Name != (tags.Tag{}) {
+		c.named[tagged.Name] = u
+	}
+	for _, i := range tagged.Images {
+		own := image{in: c.sets[i.Set], split: []dataset.Split{dataset.Train, dataset.Test}[i.Set], index: i.Index}
+		for _, tag := range i.Likenesses {
+			r, ok := c.known[tag]
+			if !ok {
+				continue
+			}
+			own.known = append(own.known, tag)
+			u.cohorts = append(u.cohorts, r.cohorts...)
+			if !slices.Contains(c.holders[tag], u) {
+				c.holders[tag] = append(c.holders[tag], u)
+			}
+		}
+		own.isNew = own.known == nil && !i.Flat
+		u.images = append(u.images, own)
+	}
+	u.cohorts = slices.Compact(slices.Sorted(slices.Values(u.cohorts)))
+}
+
+// refuseRegrouped refuses a folder for which tags.Regrouped has found images, even if the run would read none of them:
+// the part of an earlier person that has no earlier image would pass for somebody new.
+func (c *census) refuseRegrouped(moved []tags.Tag) error {
+	if moved == nil {
+		return nil
+	}
+	for _, u := range c.units {
+		for _, i := range u.images {
+			if slices.ContainsFunc(i.known, func(tag tags.Tag) bool { return tags.Has(moved, tag) }) {
+				return problem.Regrouped.Errorf("%w. One of those concerned is %s", tags.ErrRegrouped, i.path())
+			}
+		}
+	}
+	return problem.Regrouped.Errorf("%w", tags.ErrRegrouped)
 }
 
 // refuseSharedImages refuses a folder in which another cohort's image would keep a stranger out of a cohort.
@@ -208,7 +241,11 @@ func (c *census) doubts(next int, noun string) (all []string) {
 			images++
 		}
 	}
-	if images > 0 {
+	// If every other earlier name still has an earlier image, those that are gone can hide nobody.
+	accounted := c.vague && names == 0 && !slices.ContainsFunc(c.units, func(u *unit) bool {
+		return u.byName != nil && !slices.ContainsFunc(u.images, func(i image) bool { return i.known != nil })
+	})
+	if images > 0 && !accounted {
 		all = append(all, "gone or changed since earlier runs: "+terminal.Count(images, "image"))
 	}
 	if names > 0 {

@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/data/problem"
+	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
@@ -66,7 +67,7 @@ func Choose(r Request) (*Choice, error) {
 	case versions == nil, len(cohorts) == 1 && (r.Number == 1 || r.Number == 0 && next == 1):
 		return whole, nil
 	}
-	key, stored, err := statedir.ReadTags(r.State, versions)
+	stored, err := statedir.ReadTags(r.State, versions)
 	if errors.Is(err, statedir.ErrTagsElsewhere) && r.Number == 0 && len(cohorts) == 1 {
 		whole.Notes = []string{"to have a run on new units alone offered, give this command on a coordinator's machine"}
 		return whole, nil
@@ -74,7 +75,7 @@ func Choose(r Request) (*Choice, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := takeCensus(r, key, newRegister(cohorts, stored))
+	c, err := takeCensus(r, cohorts, stored)
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +100,7 @@ func Choose(r Request) (*Choice, error) {
 			"the run reads cohort %d alone, which has a budget of its own: %s, which --nominal-size should count. "+
 				"It leaves out %s of other cohorts, with any new images of theirs",
 			number, terminal.Count(choice.Units, noun(r.Data)), terminal.Count(c.training()-choice.Units, noun(r.Data))))
-		choice.Earlier = latestOfOthers(r.Ledger, choice.Domain, stored)
+		choice.Earlier = latestOfOthers(r.Ledger, choice.Domain, stored.Of)
 	}
 	return choice, nil
 }
@@ -154,7 +155,7 @@ func firstUnused(view ledger.View, name string) int {
 func usesBudget(r ledger.RunView) bool { return !r.Closed || statedir.Charged(r) }
 
 // latestOfOthers returns Choice.Earlier for the cohort with a name.
-func latestOfOthers(view ledger.View, name string, stored map[ledger.VersionID]statedir.Version) *EarlierRun {
+func latestOfOthers(view ledger.View, name string, stored map[ledger.VersionID]tags.Record) *EarlierRun {
 	for _, r := range slices.Backward(view.Runs) {
 		version, ofDomain := stored[r.Admit.Version]
 		if !ofDomain || r.Admit.Domain == name || !usesBudget(r) {

@@ -36,12 +36,15 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// folderOf writes the files a/PATIENT/FILE.png. "ann/1=x" has the pixels x.
+// folderOf writes the files a/PATIENT/FILE.png. "ann/1=x" has the pixels x; the pixels _ are flat.
 func folderOf(t *testing.T, files string) string {
 	folder := t.TempDir()
 	for _, file := range strings.Fields(files) {
 		name, pixels, _ := strings.Cut(file, "=")
 		sum := sha256.Sum256([]byte(pixels))
+		if pixels == "_" {
+			sum = [sha256.Size]byte{}
+		}
 		content := testfiles.PNG(t, &image.Gray{Pix: sum[:], Stride: 8, Rect: image.Rect(0, 0, 8, 4)})
 		path := filepath.Join(folder, "a", name+".png")
 		must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o600)))
@@ -62,6 +65,7 @@ type site struct {
 	t      *testing.T
 	state  string
 	ledger ledger.Machine
+	vague  bool // its records do not say whose each image is, as stored ones may not
 }
 
 var budget = ledger.Budget{EpsilonMicro: 8e6, DeltaNumerator: 1, DeltaExponent: 5}
@@ -84,13 +88,15 @@ func (s *site) run(name string, data config.Data, folder string) {
 	must(t, err)
 	images, err := inputs.Train(data, folder)
 	must(t, err)
-	sorted, err := dataset.Tags(store.Key(), images)
-	must(t, err)
-	names, err := inputs.UnitNames(data, folder, images)
+	units, err := inputs.Reader{}.TagUnits(data, folder, store.Key(), false, images)
 	must(t, err)
 	c, h, w := images.Shape()
 	id := ledger.RunID{byte(1 + len(s.ledger.View().Runs))}
-	must(t, store.Prepare(id, tags.Merge(sorted, tags.OfNames(store.Key(), names)), data.Appearance([3]int{c, h, w}).Encode()))
+	record := tags.NewRecord(units, data.Appearance([3]int{c, h, w}).Encode())
+	if s.vague {
+		record.Units = nil
+	}
+	must(t, store.Prepare(id, record))
 	must(t, domain.Try(&s.ledger, ledger.Attach{Prev: s.ledger.Head(), Domain: name, Version: ledger.VersionID(id)}))
 	_, err = domain.TryAdmit(&s.ledger, ledger.Admit{Run: id, Domain: name, Version: ledger.VersionID(id),
 		Unit: ledger.UnitGroup, Budget: budget, Phases: []plan.Mechanism{domaintest.Mechanism(t)}})
@@ -164,6 +170,8 @@ func TestAGrownFolderGivesItsNewUnits(t *testing.T) {
 		"the owner knows of renaming":  {byPatient, byPatient, "bob/1=b cy/1=c al/8=a al/9=x" + five, 2, theFive},
 		"the owner knows they are new": {byPatient, byPatient, "dee/1=d eve/1=e", 2, "d@2: dee/1 eve/1"},
 		"the owner keeps one cohort":   {byPatient, byPatient, "ann/1=a dee/1=d", 1, "d: ann/1 dee/1"},
+		"a flat image":                 {byImage, byImage, first + " flat/1=_" + five, 0, theFive},
+		"patients are merged":          {byPatient, byPatient, "ann/1=a ann/2=b cy/1=c" + five, 2, "One of those concerned is a/ann/1.png"},
 		"strangers share an image":     {byPatient, byPatient, first + five + " v/card=a w/card=a", 2, "also lies in 2 units of cohort 2, such as a/v/card.png"},
 	} {
 		s := newSite(t)
@@ -171,6 +179,31 @@ func TestAGrownFolderGivesItsNewUnits(t *testing.T) {
 		got := s.outcome(c.now, folderOf(t, c.files), c.number)
 		if isQuestion := !strings.HasPrefix(c.want, "d"); got != c.want && !(isQuestion && strings.Contains(got, c.want)) {
 			t.Errorf("%s: %s\nwant %s", name, got, c.want)
+		}
+	}
+}
+
+func TestAWithdrawnPatientIsNotMissed(t *testing.T) {
+	t.Parallel()
+	for _, vague := range []bool{false, true} {
+		s := newSite(t)
+		s.vague = vague
+		s.run("d", byPatient, folderOf(t, first+" cy/2=cc cy/3=_"))
+		p, err := statedir.LookUp(s.ledger.Events(), s.state, statedir.Query{Domain: "d", IDs: []string{"CY", "dee"}})
+		must(t, err)
+		store, err := tags.Open(s.state, 1)
+		must(t, errors.Join(err, p.Withdraw(func(id [16]byte, person []tags.Tag) error {
+			return os.WriteFile(filepath.Join(s.state, tags.WithdrawalPath(id)), store.EncodeWithdrawal(id, "d", person), 0o600)
+		})))
+		for files, want := range map[string]string{
+			"ann/1=a bob/1=b" + five:              theFive,
+			first + " cy/9=later dee/1=d" + five:  theFive,
+			"ann/1=a" + five:                      "gone or renamed since earlier runs: 1 unit",
+			"ann/1=a bob/1=exported-again" + five: "gone or changed since earlier runs",
+		} {
+			if got := s.outcome(byPatient, folderOf(t, files), 0); got != want && (want == theFive || !strings.Contains(got, want)) {
+				t.Errorf("of %s (vague: %v): %s", files, vague, got)
+			}
 		}
 	}
 }

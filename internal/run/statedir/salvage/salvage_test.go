@@ -40,7 +40,7 @@ func newCluster(t testing.TB) *cluster {
 	c.apply(ledger.Register{Domain: "d", Budget: budget, Order: 25, Limit: 1 << 40, Unit: ledger.UnitImage, Adjacency: ledger.AddRemove})
 	store, err := tags.Open(c.state, 0)
 	if err == nil {
-		err = store.Prepare(version, []tags.Tag{{1}, {2}}, nil)
+		err = store.Prepare(version, tags.Record{Tags: []tags.Tag{{1}, {2}}})
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -27,7 +27,8 @@ func (l *Listing) obstacles() (all []error) {
 		}
 		return []error{errors.New("the ledger cannot be read: go on with 'dploda checkpoint export' and 'dploda checkpoint restore'")}
 	}
-	all = append(all, coordinator.RefuseCarried(l.State), checkTags(l.State, versions(view)))
+	_, _, damagedWithdrawal := tags.Withdrawn(l.State, "")
+	all = append(all, coordinator.RefuseCarried(l.State), checkTags(l.State, versions(view)), damagedWithdrawal)
 	for _, f := range l.Checkpoints {
 		if f.Ledger == anotherLedger {
 			all = append(all, fmt.Errorf("the ledger is not the one with which %s was made: it was edited or rolled back", f.Path))
@@ -55,7 +56,7 @@ func checkTags(state string, known []ledger.VersionID) error {
 		return err
 	}
 	for _, v := range known {
-		if _, _, err := store.PeekSettings(v); err != nil {
+		if _, err := store.Peek(v); err != nil {
 			return err
 		}
 	}
