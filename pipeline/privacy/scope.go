@@ -50,6 +50,8 @@ func threatModel(public bool, runs ...ledger.RunView) []string {
 		"does not cover runs on edited copies of these images. Within one record of runs, dploda limits the total ε that is spent on an image. But it recognises the image only by its exact pixels. A scaled, cropped or re-encoded copy could escape that limit, and so could another image of the same person",
 		"assumes that a person is at most one unit in each run of the data domain. dploda refuses a run that merges or splits the units of images that it recognises, "+
 			"though it can check that only in part against runs that did not record whose each image is",
+		"does not cover one case of exact copies. With data.copies: once, a run leaves out copies that have different labels, or lie in both splits. "+
+			"For one such copy alone, this run's ε is proved, but not the budget of several runs with sampled batches",
 		"covers whether a person has withdrawn. No step reads a person whose withdrawal was recorded before the run began or was resumed, and this statement never says whether there was one",
 		"does not hide that the images passed the input checks, because a run starts only if they do")
 }

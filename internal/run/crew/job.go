@@ -28,7 +28,7 @@ type Job struct {
 	Fingerprint []byte `json:"fingerprint"` // dataset.Sequence of the images
 	// TestFingerprint is the same of the test images, in a run that is scored on them.
 	TestFingerprint []byte `json:"test_fingerprint,omitempty"`
-	// Added and TestAdded number the images that the folder has gained since the run began.
+	// Added and TestAdded number the images that are withdrawn, or were added since the run began.
 	Added     []int `json:"added,omitempty"`
 	TestAdded []int `json:"test_added,omitempty"`
 	// NoImages says that no step is taken: the workers sample and evaluate, and read no private image.

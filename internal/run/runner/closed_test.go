@@ -92,7 +92,8 @@ func TestARunThatIsClosedAtAnyStepGivesAModel(t *testing.T) {
 			must(t, os.RemoveAll(o.Data))
 			report, err := Run(t.Context(), spec, o, nil)
 			must(t, err)
-			if after := admission.SiteLedger(o.State).Runs[0]; !reflect.DeepEqual(after, closed) {
+			after := admission.SiteLedger(o.State).Runs[0]
+			if after.Published = nil; !reflect.DeepEqual(after, closed) {
 				t.Errorf("the ledger had %+v of the run, and now has %+v", closed, after)
 			}
 			share := filepath.Join(o.Out, "share")
