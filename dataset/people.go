@@ -1,6 +1,10 @@
 package dataset
 
 import (
+	"path"
+	"slices"
+	"strconv"
+
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/data/problem"
@@ -12,21 +16,60 @@ import (
 func (o *Opened) People(units *Units) problem.List {
 	switch {
 	case o.arrays != nil && !units.declared:
-		return o.arrays.unusedUnitArrays()
+		return o.arrays.unusedUnitArrays(o.split)
 	case o.source == nil:
 		return units.split
 	}
 	files, ofFiles := o.files(units)
 	found := survey.People(o.source.Layout, o.source.Folder, files, survey.Grouping{Units: ofFiles, Declared: units.declared})
-	advice := trial{*o.source, files}
+	if !units.declared {
+		if l, err := o.source.list(o.split); err == nil { // else the folder has changed, which Tags reports
+			defer l.Close()
+			found = append(found, peopleInFiles(l, files.Images, ofFiles)...)
+		}
+	}
+	if o.split == Train {
+		found = trial{*o.source, files}.tried(found)
+	}
 	if units.declared {
-		return append(advice.tried(found), units.split...)
+		found = append(found, units.split...)
 	}
-	if l, err := o.source.list(Train); err == nil { // else the folder has changed, which Tags reports
-		defer l.Close()
-		found = append(found, peopleInFiles(l, files.Images, ofFiles)...)
+	return found
+}
+
+// PeopleAcross returns the signs that one person is in both splits, where the owner has declared no units.
+func PeopleAcross(train *Opened, trainUnits *Units, test *Opened, testUnits *Units) problem.List {
+	if train.source == nil || trainUnits.declared {
+		return nil
 	}
-	return advice.tried(found)
+	both := &layout.Listing{Classes: train.Classes()}
+	var units []int
+	var tagged []taggedFile
+	unitOf := map[string]int{}
+	add := func(o *Opened, own *Units, firstUnit, firstClass int) {
+		var names []string
+		for unit := range own.Len() {
+			for _, i := range own.Images(unit) {
+				file := path.Join(o.root, o.Names[i])
+				if _, seen := unitOf[file]; !seen { // a volume has several images
+					unitOf[file], units, names = firstUnit+unit, append(units, firstUnit+unit), append(names, o.Names[i])
+					both.Images = append(both.Images, datadir.File{Path: file, Class: firstClass + o.Label(int(i))})
+				}
+			}
+		}
+		if l, err := o.source.list(o.split); err == nil {
+			defer l.Close()
+			for _, f := range readTags(l, slices.DeleteFunc(names, photoEnding.MatchString)) {
+				tagged = append(tagged, taggedFile{path.Join(o.root, f.file), f.Tags})
+			}
+		}
+	}
+	add(train, trainUnits, 0, 0)
+	add(test, testUnits, trainUnits.Len(), len(both.Classes)) // bare numbers may begin anew in each split, as in each class
+	return slices.Concat(
+		survey.People(train.source.Layout, train.source.Folder, both, survey.Grouping{Units: units, BothSplits: true}),
+		survey.UnitsInNames(both.Images, units),
+		sharedTags(tagged, unitTags[:3], func(f taggedFile) string { return strconv.Itoa(unitOf[f.file]) }))
 }
 
 // files lists the files that were read, and returns the unit of each.

@@ -103,14 +103,18 @@ func (a *npy) unitName(b []byte) string {
 }
 
 // unusedUnitArrays finds arrays that seem to say whose each image is.
-func (s Source) unusedUnitArrays() (found problem.List) {
+func (s Source) unusedUnitArrays(split Split) (found problem.List) {
 	if s.Kind != KindNPZ {
 		return nil
 	}
-	_ = s.withArrays(Train, func(in arrayFolder, pair arrayPair) error { // reading the images reports errors
+	_ = s.withArrays(split, func(in arrayFolder, pair arrayPair) error { // reading the images reports errors
+		own := []string{"", "train"}
+		if split == Test {
+			own = []string{readName(pair.images).part}
+		}
 		for _, file := range in.named("*.npy") {
 			name := strings.TrimSuffix(file, ".npy")
-			if n := readName(name); name != pair.images && name != pair.labels && (n.part == "" || n.part == "train") && unitArray.MatchString(n.rest) {
+			if n := readName(name); name != pair.images && name != pair.labels && slices.Contains(own, n.part) && unitArray.MatchString(n.rest) {
 				found = append(found, problem.Problem{
 					Cause:    "an array seems to say whose each image is, " + survey.LessThanEpsilon,
 					Evidence: fmt.Sprintf("the array %q is not used", name),

@@ -72,7 +72,7 @@ const checksText = `{{with .Checks}}## Not covered: the checks that the images p
 
 Before it starts, a run checks the images for common mistakes, and refuses to start if a check fails. These checks add no noise.
 Since this run did start, you can infer the facts below, and **the guarantee does not cover them**. Each line begins with the name of its check.
-{{if .TestImages}}The checks read both the training images and the owner's test set{{else}}The checks read the training images, with any that were then held out of them, and no separate test set{{end}}. If the folder has several cohorts, most checks read all of them.
+{{if .TestImages}}The checks read both the training images and the owner's test set, and each limit holds for each of the two by itself{{else}}The checks read the training images, with any that were then held out of them, and no separate test set{{end}}. If the folder has several cohorts, most checks read all of them.
 
 {{range .Passed}}- {{.}}: {{sentence ($.Checks.Proves .)}}
 {{end}}{{with .NotEnforced}}

@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"regexp"
@@ -18,6 +19,8 @@ import (
 type Grouping struct {
 	Units    []int
 	Declared bool
+	// BothSplits says that the listing joins the training and the test files, which may have tables and folders of their own.
+	BothSplits bool
 }
 
 // People finds tables and folders that seem to name people, where one person's images lie in several units.
@@ -89,6 +92,7 @@ func (g Grouping) peopleInTables(y layout.Layout, dir string, l *layout.Listing)
 	for _, file := range tables[:min(len(tables), maxTables)] {
 		specs = append(specs, layout.Table{File: file})
 	}
+	earlier := map[string][]string{} // the values that other tables give to a column
 	for _, spec := range specs {
 		y.Table = spec
 		rows, err := y.OpenLabels(t)
@@ -103,7 +107,14 @@ func (g Grouping) peopleInTables(y layout.Layout, dir string, l *layout.Listing)
 			if !isUnitColumn(name) || name == spec.Label || told[name] {
 				continue
 			}
-			if example := g.divided(l, valuesOfImages(rows, spec, column, paths)); example != "" {
+			values := valuesOfImages(rows, spec, column, paths)
+			if g.BothSplits && values != nil {
+				for i, value := range earlier[name] {
+					values[i] = cmp.Or(value, values[i])
+				}
+				earlier[name] = values
+			}
+			if example := g.divided(l, values); example != "" {
 				told[name] = true
 				found = append(found, problem.Problem{
 					Cause:    "several images have the same value in a column that seems to name people, " + LessThanEpsilon,
@@ -198,7 +209,9 @@ func (g Grouping) peopleInFolders(l *layout.Listing, withRows int) (found proble
 				}
 			}
 			if candidate[name] {
-				people[i], within = folder, within+1
+				if people[i], within = folder, within+1; g.BothSplits {
+					people[i] = path.Join(slices.DeleteFunc(strings.Split(folder, "/"), layout.IsPart)...)
+				}
 			}
 		}
 		more = len(candidate) > 1

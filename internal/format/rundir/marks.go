@@ -58,6 +58,8 @@ type Identity struct {
 	// Checks lists the checks that the images had to pass when the run began; the config may name others since. They
 	// are nil for public images, and in a stored run.
 	Checks []string `json:"checks,omitzero"`
+	// TestChecked says that those checks read the owner's test set too.
+	TestChecked bool `json:"test_checked,omitempty"`
 }
 
 // Timings are the stages' wall times; a resumed stage's parts add up.

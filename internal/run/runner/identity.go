@@ -58,6 +58,7 @@ func draftIdentity(resolved *runplan.Plan, data *rundata.Data) *rundir.Identity 
 	id.Contributions = task.Version
 	id.Headroom = true
 	id.Checks = resolved.Spec.Data.EnforcedChecks()
+	id.TestChecked = resolved.Spec.ScoresTestImages()
 	id.UnitCoins = resolved.Spec.Guide != nil || resolved.Spec.Direct.IsGuide()
 	id.PostProcessOnWorkers = resolved.Spec.Sites == nil
 	return id

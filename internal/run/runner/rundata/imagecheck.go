@@ -43,7 +43,11 @@ func (c ImageCheck) admit(data *Data) (err error) {
 	})
 }
 
-// Preflight returns the training images as the checks before the first charge take them.
+// Preflight returns the images as the checks before the first charge take them.
 func (d *Data) Preflight(spec *config.RunSpec) preflight.Data {
-	return preflight.For(spec, d.Train.Images, d.Train.Units)
+	data := preflight.For(spec, d.Train.Images, d.Train.Units)
+	if d.Scored != nil {
+		data.Test, data.TestUnits = d.Scored.Images, d.Scored.Units
+	}
+	return data
 }

@@ -57,6 +57,10 @@ func (d *draft) open(spec *config.RunSpec) (data preflight.Data, err error) {
 	if data.Images, err = reader.Train(data.Config, d.found.Folder); err == nil {
 		data.Units, err = inputs.Units(data.Config, d.found.Folder, data.Images)
 	}
+	if err == nil && spec.ScoresTestImages() && d.testImages != nil {
+		data.Test = d.testImages
+		data.TestUnits, err = inputs.Units(data.Config, d.found.Folder, data.Test)
+	}
 	return data, err
 }
 

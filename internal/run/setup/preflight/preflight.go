@@ -17,12 +17,15 @@ import (
 	"github.com/dploda/dploda/internal/run/runplan"
 )
 
-// Data are a config's training images as the run sees them.
+// Data are a config's images as the run sees them.
 type Data struct {
 	Config config.Data
 	Images dataset.Dataset
 	Units  *dataset.Units
-	Delta  float64
+	// Test is the owner's test set, if the run reads it. Its Units are then TestUnits.
+	Test      dataset.Dataset
+	TestUnits *dataset.Units
+	Delta     float64
 	// ReplaceOne says that neighbouring data sets differ by a replaced unit.
 	ReplaceOne bool
 	// OtherSitesUnits is the number of units that the other sites of a joint run declare.
@@ -47,12 +50,13 @@ func For(spec *config.RunSpec, images dataset.Dataset, units *dataset.Units) Dat
 	return d
 }
 
-// scope says which images a check looks at, where the run reads one cohort of a folder.
+// scope says which images a check looks at. The first two differ where the run reads one cohort of a folder.
 type scope int
 
 const (
 	wholeFolder scope = 1 << iota
 	ownCohort
+	testSet // as well, by itself
 )
 
 var checks = []struct {
@@ -60,7 +64,7 @@ var checks = []struct {
 	scope scope
 	find  func(Data) problem.List
 }{
-	{config.CheckBlank, wholeFolder | ownCohort, one(Data.blankImages)},
+	{config.CheckBlank, wholeFolder | ownCohort | testSet, one(Data.blankImages)},
 	{config.CheckBlank, wholeFolder, one(Data.blankClass)},
 	{config.CheckNominalSize, ownCohort, one(Data.fewUnits)},
 	{config.CheckEmptyClass, wholeFolder, one(Data.emptyClass)},
@@ -68,16 +72,17 @@ var checks = []struct {
 	{config.CheckUnitNames, wholeFolder, one(Data.unitsAsClasses)},
 	{config.CheckUnitNames, wholeFolder, one(Data.unitsAsValues)},
 	{config.CheckGrouping, wholeFolder, one(Data.ungrouped)},
-	{config.CheckGrouping, wholeFolder, one(Data.strangers)},
-	{config.CheckPeople, wholeFolder, Data.people},
-	{config.CheckCopies, wholeFolder, one(Data.equalCopies)},
-	{config.CheckCopies, wholeFolder, one(Data.contradictions)},
-	{"", ownCohort, one(Data.contradictionsUnderReplacing)},
-	{config.CheckCopies, wholeFolder, one(Data.augmentedCopies)},
+	{config.CheckGrouping, wholeFolder | testSet, one(Data.strangers)},
+	{config.CheckPeople, wholeFolder | testSet, Data.people},
+	{config.CheckPeople, wholeFolder, Data.peopleInBothSplits},
+	{config.CheckCopies, wholeFolder | testSet, one(Data.equalCopies)},
+	{config.CheckCopies, wholeFolder | testSet, one(Data.contradictions)},
+	{"", ownCohort | testSet, one(Data.contradictionsUnderReplacing)},
+	{config.CheckCopies, wholeFolder | testSet, one(Data.augmentedCopies)},
 	{config.CheckCopies, ownCohort, one(Data.testCopies)},
-	{config.CheckMasks, wholeFolder | ownCohort, one(Data.masks)},
-	{config.CheckMasks, wholeFolder | ownCohort, one(Data.misreadRegions)},
-	{config.CheckScouts, wholeFolder | ownCohort, one(Data.scouts)},
+	{config.CheckMasks, wholeFolder | ownCohort | testSet, one(Data.masks)},
+	{config.CheckMasks, wholeFolder | ownCohort | testSet, one(Data.misreadRegions)},
+	{config.CheckScouts, wholeFolder | ownCohort | testSet, one(Data.scouts)},
 	{config.CheckDelta, ownCohort, one(Data.largeDelta)},
 	{config.CheckNoise, ownCohort, one(Data.Noise)},
 }
@@ -106,9 +111,11 @@ func (d Data) Check() (warnings []string, err error) {
 // Advise checks as Check does, and also returns the warnings that propose a value, so that a command names its flag.
 func (d Data) Advise() (warnings problem.Notes, advised problem.List, err error) {
 	folder, isCohort := d.wholeFolder()
-	if opened, ok := folder.Images.(*dataset.Opened); ok {
-		folder.copies = opened.Copies(folder.Units)
+	test, tested := d.testSet()
+	if tested {
+		folder.Test, folder.TestUnits = test.Images, test.Units
 	}
+	folder.countCopies()
 	folder.count()
 	if isCohort {
 		d.count()
@@ -122,8 +129,13 @@ func (d Data) Advise() (warnings problem.Notes, advised problem.List, err error)
 		if c.scope&wholeFolder != 0 || !isCohort {
 			found = c.find(folder)
 		}
-		if c.scope&ownCohort != 0 && isCohort && !slices.ContainsFunc(found, func(p problem.Problem) bool { return !p.Minor }) {
+		if c.scope&ownCohort != 0 && isCohort && !refuses(found) {
 			if own := c.find(d); own != nil {
+				found = own
+			}
+		}
+		if c.scope&testSet != 0 && tested && !refuses(found) {
+			if own := inTestSet(c.find(test)); found == nil || refuses(own) {
 				found = own
 			}
 		}
@@ -156,6 +168,16 @@ func (d Data) wholeFolder() (_ Data, isCohort bool) {
 	}
 	d.Images, d.Units = opened.Whole(d.Units)
 	return d, d.Images != opened
+}
+
+func refuses(found problem.List) bool {
+	return slices.ContainsFunc(found, func(p problem.Problem) bool { return !p.Minor })
+}
+
+func (d *Data) countCopies() {
+	if opened, ok := d.Images.(*dataset.Opened); ok {
+		d.copies = opened.Copies(d.Units)
+	}
 }
 
 // count counts what several checks look at.

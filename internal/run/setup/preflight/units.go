@@ -120,6 +120,9 @@ func (d Data) testCopies() *problem.Problem {
 // largeDelta finds δ·n ≥ 1 for the true number n of units. A config is checked against the declared number only.
 func (d Data) largeDelta() *problem.Problem {
 	n := d.Units.Len() + d.OtherSitesUnits
+	if d.Test != nil {
+		n += d.TestUnits.Len()
+	}
 	if d.Config.Public || d.Delta*float64(n) < 1 {
 		return nil
 	}
