@@ -110,7 +110,10 @@ type Base struct {
 	// Knowledge is a hash of the two files, "" without them.
 	Knowledge string
 
-	usual      []int // the shape at which diffusers draws, if config.json states another
+	usual []int // the shape at which diffusers draws, if config.json states another
+	// Licence is the text that goes with every copy of the base; empty if its folder names none.
+	Licence []byte
+
 	thumbnails *Base // see ForThumbnails
 	shared     *Base // see loadShared
 }
@@ -173,6 +176,9 @@ func load(source string, files fs.FS, place location) (*Base, error) {
 		return nil, err
 	}
 	if err := b.loadTextEncoder(place); err != nil {
+		return nil, err
+	}
+	if err := b.loadLicence(place); err != nil {
 		return nil, err
 	}
 	if b.Hash, err = network.Hash(); err != nil {
@@ -406,7 +412,7 @@ func (b *Base) Save(folder string) error {
 	if err := disk.Write(filepath.Join(folder, traitsFile), append(content, '\n')); err != nil {
 		return err
 	}
-	if err := b.SaveKnowledge(folder); err != nil {
+	if err := cmp.Or(b.SaveKnowledge(folder), b.saveLicence(folder)); err != nil {
 		return err
 	}
 	if b.Autoencoder != nil {

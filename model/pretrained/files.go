@@ -71,12 +71,15 @@ func Open(source, config string) (*bases.Source, error) {
 		}
 		files[name] = cachedBlob(folder, path)
 	}
+	b, unloaded := Load(folder)
+	if unloaded == nil && len(b.Licence) > 0 { // it may have no file of its own, so any path will do
+		files[bases.LicenceFile], merged[bases.LicenceFile] = files[denoiser.ConfigFile], b.Licence
+	}
 	base, err := bases.OpenWith(folder, files, merged)
 	if err != nil {
 		return nil, err
 	}
-	_, err = Load(folder)
-	return base, err
+	return base, unloaded
 }
 
 // mergeShards returns sharded weights as the single file that a cluster stores.

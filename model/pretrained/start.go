@@ -23,7 +23,7 @@ func (b *Base) BeginFrom(other *Base) error {
 		return fmt.Errorf("start %s: %w", other.Source, err)
 	}
 	b.Traits.Timesteps, b.Traits.BetaStart, b.Traits.BetaEnd = other.Traits.Timesteps, other.Traits.BetaStart, other.Traits.BetaEnd
-	b.Traits.StartHash = other.Hash
+	b.Traits.StartHash, b.Licence = other.Hash, other.Licence
 	b.Traits.PublicData += ", begun from " + other.Traits.PublicData
 	b.Traits.ImagesSeen += other.Traits.ImagesSeen
 	for _, p := range b.Parameters() {

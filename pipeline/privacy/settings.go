@@ -3,6 +3,8 @@ package privacy
 // Settings are the parts of a config that describe the images and show in a run's results. The
 // owner declares them public: they get no noise, and ε does not cover them.
 type Settings struct {
+	// About is the owner's own description.
+	About      string   `json:"about,omitempty"`
 	ClassNames []string `json:"class_names"`
 	// Prompts are those of the classes, on a text-to-image base.
 	Prompts  []string `json:"prompts,omitempty"`
@@ -43,7 +45,8 @@ const settingsText = `{{define "names"}}{{range $i, $name := .}}{{if $i}}, {{end
 The owner of the images declared the settings below to be public. The owner may have chosen them by looking at the images
 and their labels. No noise was added to these settings, so **the guarantee does not cover what they reveal**.
 
-    classes:    {{template "names" .ClassNames}}{{with .ClassLabel}} (the label {{printf "%q" .}}){{end}}
+{{with .About}}    about:      {{printf "%q" .}}
+{{end}}    classes:    {{template "names" .ClassNames}}{{with .ClassLabel}} (the label {{printf "%q" .}}){{end}}
 {{with .Prompts}}    prompts:    {{template "names" .}}
 {{end}}{{range .Labels}}    label:      {{printf "%q" .Name}} ({{.Kind}}): {{template "names" .Values}}
 {{- with .Separator}}, separated by {{printf "%q" .}}{{end}}{{with .None}}, or {{printf "%q" .}}{{end}}

@@ -75,7 +75,7 @@ The guarantee has this scope:
 {{end}}
 ` + sitesText + `## The budget
 
-dploda keeps a *ledger*, a record of every step that reads private images. The ledger lets a run start only if its budget can pay for all
+dploda keeps a *ledger*, a record of every step in which a run learns from private images or tests on them. The ledger lets a run start only if its budget can pay for all
 its planned steps, and for its spare steps, which repeat any that are lost in a crash.
 
 - The run's budget was ε = {{printf "%g" .EpsilonBudget}}.

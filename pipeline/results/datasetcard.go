@@ -27,6 +27,7 @@ type DatasetCard struct {
 	Run      string
 	TestMode bool
 	Classes  []string
+	Prompts  []string // of the classes, on a text-to-image base
 	Label    func(image int) int
 	Origins  Origins
 	Public   *PublicImages
@@ -46,9 +47,10 @@ var datasetCardText string
 var (
 	markup      = regexp.MustCompile("[][\\\\`*_<>&|~$#]")
 	datasetCard = template.Must(template.New(DatasetCardFile).Funcs(template.FuncMap{
-		"yaml": strconv.Quote,
-		"next": func(i int) int { return i + 1 },
-		"text": func(s string) string { return markup.ReplaceAllString(terminal.Harmless(s), `\$0`) },
+		"yaml":  strconv.Quote,
+		"unfit": func() string { return unfit },
+		"next":  func(i int) int { return i + 1 },
+		"text":  func(s string) string { return markup.ReplaceAllString(terminal.Harmless(s), `\$0`) },
 	}).Parse(datasetCardText))
 )
 

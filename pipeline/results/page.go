@@ -38,6 +38,7 @@ func Style() template.CSS { return template.CSS(style) }
 
 var pageTemplate = template.Must(template.New(PageFile).Funcs(template.FuncMap{
 	"style":   Style,
+	"unfit":   func() string { return unfit },
 	"epsilon": func(epsilon float64) string { return privacy.UpTo(2, epsilon) },
 	"power":   Power,
 	"rate":    terminal.Rate,
@@ -48,7 +49,7 @@ var pageTemplate = template.Must(template.New(PageFile).Funcs(template.FuncMap{
 		}
 		return section.Percent(*share)
 	},
-}).Parse(pageText + storedText))
+}).Parse(pageText + firstPageText + storedText))
 
 // Power writes a small number, such as δ, with a power of ten.
 func Power(x float64) string {

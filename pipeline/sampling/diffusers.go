@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dploda/dploda/internal/format/bases"
 	"github.com/dploda/dploda/internal/format/jsonfile"
 	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/internal/system/disk"
@@ -39,6 +40,11 @@ func AddPipeline(share string, g *sampler.Generator, recipe *results.Recipe) (no
 		return nil, err
 	}
 	notes = []string{"The code that diffusers is to trust is in this folder's .py files."}
+	if len(b.Licence) > 0 {
+		notes = append(notes, "The folder contains the base model, whose licence is in `"+bases.LicenceFile+"`.")
+	} else {
+		notes = append(notes, "The folder contains the base model, whose files name no licence.")
+	}
 	for _, e := range m.Exports() {
 		for _, note := range g.Notes() { // which the card has already
 			e.Card = strings.TrimPrefix(e.Card, note+" ")
@@ -66,7 +72,7 @@ func (m *sharedModel) merged() (*pretrained.Base, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &pretrained.Base{Base: merged, Traits: m.base.Thumbnails().Traits, Autoencoder: m.base.Autoencoder}
+	b := &pretrained.Base{Base: merged, Traits: m.base.Thumbnails().Traits, Autoencoder: m.base.Autoencoder, Licence: m.base.Licence}
 	b.Traits.NoLabelRow = b.Traits.NoLabelRow || m.adapter.Spec.Classes > 0
 	b.Traits.HoldRun(m.RunID, m.Public || m.adapter.TestMode) // which needs public images
 	return b, nil

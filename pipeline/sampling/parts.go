@@ -186,7 +186,7 @@ func writeRegions(staging string, l images.Layout, s *results.Sampled) error {
 // writeCard stages the data set card, if Hugging Face datasets reads one of the formats.
 func (f *sampling) writeCard(staging string, g *sampler.Generator) error {
 	card := results.DatasetCard{Run: f.Run, TestMode: f.TestMode, Classes: f.Classes, Label: g.Class, Origins: f.Origins(), Public: f.PublicImages, Notes: append(g.Notes(), f.Conditions()...)}
-	card.Metadata, card.Regions, card.Proportional = g.Metadata(), f.Regions, f.Proportional
+	card.Metadata, card.Regions, card.Proportional, card.Prompts = g.Metadata(), f.Regions, f.Proportional, g.Adapter.Spec.Prompts
 	if f.Sample.Unrounded {
 		card.Notes = append(card.Notes, aboutLevels(f.Sampled))
 	}

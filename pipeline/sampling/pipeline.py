@@ -32,7 +32,7 @@ LABELS = "labels.safetensors"  # its link comes before the cohorts are filled, s
 PROMPTS = "prompts.safetensors"  # a text-to-image network has the embedded prompt of each class for its class embedding
 MONAI = "monai_networks.py"
 NETWORK = "config.json", "diffusion_pytorch_model.safetensors"
-DOCUMENTS = "README.md", "privacy.json", "PRIVACY.md"
+DOCUMENTS = "README.md", "privacy.json", "PRIVACY.md", "LICENSE-BASE.txt"
 
 # diffusers runs the pipeline.py of every local folder in one module, so nothing outside the class may depend on the folder.
 #

@@ -36,12 +36,16 @@ const (
 // ShareFile is an archive of a run's released files. It travels as a base does, alone in its manifest.
 const ShareFile = "share.tar"
 
+// LicenceFile holds the licence of a base. Its name says that, in a share, it is not the licence of the images.
+const LicenceFile = "LICENSE-BASE.txt"
+
 // files lists the files that a base may have, and the most bytes of each. No other name is ever read, sent or written.
 var files = []struct {
 	name     string
 	most     int64
 	required bool
 }{
+	{LicenceFile, maxSmall, false},
 	{"config.json", maxSmall, true},
 	{networkFile, MaxSize, false},
 	{"dploda.json", maxSmall, false},

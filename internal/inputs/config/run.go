@@ -7,6 +7,9 @@ import "slices"
 type RunSpec struct {
 	// Name identifies the run in reports and job lists.
 	Name string `yaml:"name"`
+	// About says what the images are, who made them and why, in at most 500 characters. The first page of the report
+	// quotes it, without noise.
+	About string `yaml:"about,omitempty"`
 	// Seed seeds the synthetic images and the classifier's training. It never affects the privacy noise or the Poisson
 	// samples.
 	Seed uint64 `yaml:"seed"`
@@ -271,6 +274,8 @@ func (r *RunSpec) fill() {
 func (r *RunSpec) Validate() error {
 	var c checker
 	c.name("name", r.Name)
+	const maxAbout = 500 // so that the report's first page fits one sheet
+	c.require("about", len([]rune(r.About)) <= maxAbout, "has %d characters; the report's first page has room for %d", len([]rune(r.About)), maxAbout)
 	c.require("defaults", r.Defaults == "" || r.NeedsTuning(), "must be tuned or left out, not %q", r.Defaults)
 	r.Data.check(&c)
 	if !r.NeedsTuning() {

@@ -248,8 +248,6 @@ var allowedCalls = map[string]string{
 	`cmd/dploda: observer.Stage("read the images")`:                                                                                                                    noImages,
 	`internal/run/evaluate/retrain: obs.Stage("train a classifier on the synthetic images")`:                                                                           noImages,
 	`internal/run/runner: p.obs.Note("the run's private steps are over, so it reads no image")`:                                                                        noImages,
-	`internal/run/runner: p.obs.Note("the private images are not as they were: the run goes on with all that needs none")`:                                             noImages,
-	`internal/run/runner: p.obs.Note(unscoredAdvice + closeCommand(run))`:                                                                                              "the run's id, and that its folder has changed",
 	`internal/run/runner: p.obs.Stage("read the images")`:                                                                                                              noImages,
 	`internal/run/runner: d.obs.Stage("sample " + o.title)`:                                                                                                            noImages,
 	`internal/run/runner: d.obs.Stage("train classifiers")`:                                                                                                            noImages,
@@ -268,8 +266,6 @@ var allowedCalls = map[string]string{
 	`internal/cluster: h.Check("images", a.data.check)`:                                                                                                                freeText,
 	`internal/cluster: m.log.Error("this coordinator is no part of the cluster any more, and refuses clients", "cause", err)`:                                          "names and addresses of coordinators",
 	`internal/cluster: s.log.Warn("another coordinator shall lead, which may have what the job needs", "coordinator", replica.Name(to), "lacks", own.Lacks)`:           freeText,
-	`internal/cluster: s.log.Warn("no coordinator has the images that the job began with, so it ends without its score")`:                                              "a constant sentence",
-	`internal/cluster: s.log.Warn("its run could not be closed", "cause", err)`:                                                                                        freeText,
 	`internal/cluster: s.log.Warn("the leadership could not be handed over", "cause", err)`:                                                                            "names of replicas, and how they are reached",
 	`internal/cluster: h.Check("leader", a.checkLeader)`:                                                                                                               "whether processes are there and agree; no value of a run",
 	`internal/cluster: h.Check("ledger", a.store.Node().Trouble)`:                                                                                                      "a file's path and the system's error",
@@ -315,4 +311,8 @@ var allowedCalls = map[string]string{
 	`coordinator: l.Log.Warn("this replica does not lead any more, or has no majority", "phase", l.Name, "term", l.term)`:                                              "names a job, which an operator named",
 	`coordinator: s.log.Error("a replica comes to another state of the optimizer than the leader: stop it and compare its machine and version", "replica", t.Replica)`: member,
 	`coordinator: s.log.Warn("a replica did not take a file; it will fetch it", "replica", t.Replica, "cause", t.Err)`:                                                 freeText,
+
+	// The list of a share's files.
+	`internal/run/runner: l.obs.Note("waiting until another process frees the ledger, which must record this run's files; you may stop this command and repeat it later")`: noImages,
+	`internal/run/runner: w.obs.Note("share/ holds files that the run did not write: remove those that 'dploda ledger verify' names as extra")`:                            "names no file",
 }

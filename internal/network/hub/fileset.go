@@ -39,6 +39,8 @@ var (
 		decisive: []string{schedulerFile, "scheduler/" + schedulerFile, "unet/" + schedulerFile, "dploda.json", "unet/dploda.json"},
 		optional: []string{
 			"model_index.json", "encoder.safetensors", "public.safetensors", "unet/encoder.safetensors", "unet/public.safetensors",
+			// The licence, or the card that names it.
+			"LICENSE", "LICENSE.md", "LICENSE.txt", "LICENSE-MODEL", "LICENSE-BASE.txt", "NOTICE", "README.md",
 		},
 		parts: []string{"vae/", "vqvae/"},
 		text:  true,

@@ -197,6 +197,7 @@ func (r *Run) checks() *privacy.Checks {
 		return nil
 	}
 	c := privacy.NewChecks(r.Identity.Checks)
+	c.TestImages = r.Identity.TestChecked
 	if r.Spec.Data.UnitSources() > 0 {
 		c.OwnersUnits()
 	}
@@ -206,7 +207,7 @@ func (r *Run) checks() *privacy.Checks {
 func (r *Run) declaredPublic() *privacy.Settings {
 	image, t := r.Base.Traits.Image, r.Spec.Data.Transform
 	s := &privacy.Settings{
-		ClassNames: r.Classes, Channels: image[0], Height: image[1], Width: image[2], RegionKinds: r.Regions.Kinds, RegionBoxes: r.Regions.Boxes,
+		About: r.Spec.About, ClassNames: r.Classes, Channels: image[0], Height: image[1], Width: image[2], RegionKinds: r.Regions.Kinds, RegionBoxes: r.Regions.Boxes,
 		Window: string(t.Window), Photometric: t.Photometric, Background: t.Background, Resize: t.Resize, Crop: t.Crop, CropMargins: string(t.CropMargins),
 	}
 	if !r.Spec.Data.Public {

@@ -55,9 +55,10 @@ func TestWhatTheOwnerGetsOfAShortRun(t *testing.T) {
 	})
 	t.Run("a report", func(t *testing.T) {
 		page := string(shared[results.PageFile])
-		pictures, rest, _ := strings.Cut(page, "<h2")
+		_, rest, _ := strings.Cut(page, "</section>")
+		pictures, rest, _ := strings.Cut(rest, "<h2")
 		if n := strings.Count(pictures, "<img"); n != 3*36 || strings.Contains(page, "Side by side") {
-			t.Errorf("%d images come first", n)
+			t.Errorf("%d images follow the first page", n)
 		}
 		for _, want := range []string{"one image, not one person", "a false-positive rate of 1 %", `stage "classifier"</td>`, "The run finished in spite of 1 interruption."} {
 			if !strings.Contains(rest, want) {

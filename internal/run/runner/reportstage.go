@@ -109,6 +109,7 @@ func writeCard(w workspace, m *model, rep *results.Report) error {
 		Pipeline:     pipeline,
 		TestMode:     rep.TestMode,
 		Classes:      w.Classes,
+		Prompts:      m.Adapter.Spec.Prompts,
 		Label:        m.Class,
 		Origins:      rep.Origins(),
 		Public:       rep.PublicImages,

@@ -106,5 +106,14 @@ func (b *Tab) Scripts(allowed bool) {
 // Tabulate presses the tabulator key.
 func (b *Tab) Tabulate() { b.do(chromedp.KeyEvent(kb.Tab)) }
 
+// Print returns the page as a PDF file, on paper of this size in inches.
+func (b *Tab) Print(width, height float64) []byte {
+	b.t.Helper()
+	return b.do(func(ctx context.Context, _ *chromedp.Target) ([]byte, error) {
+		printed, err := chromedp.Call(ctx, page.PrintToPDF, page.PrintToPDFParams{PaperWidth: width, PaperHeight: height})
+		return printed.Data, err
+	})
+}
+
 // Picture returns the whole page as a PNG file.
 func (b *Tab) Picture() []byte { return b.do(chromedp.FullScreenshot(100)) }

@@ -1,0 +1,201 @@
+package results
+
+import (
+	"cmp"
+	_ "embed"
+	"fmt"
+	"math"
+	"strings"
+
+	"github.com/dploda/dploda/internal/phase/section"
+	"github.com/dploda/dploda/pipeline/privacy"
+)
+
+//go:embed firstpage.html
+var firstPageText string
+
+// unfit is said on the report's first page and in every data set card.
+const unfit = "All that these images show, any anatomy included, is invented. They are unfit for diagnosis, and for teaching people."
+
+// firstPage puts a report into plain words. It shortens every name and list, so that it always fits one sheet.
+type firstPage struct {
+	*Report
+	Statement *privacy.Statement // nil in test mode
+	Settings  *privacy.Settings  // nil in test mode
+}
+
+// First returns the first page.
+func (p page) First() firstPage {
+	first := firstPage{Report: p.Report, Statement: p.Statement}
+	if p.Statement != nil {
+		first.Settings = p.Statement.Settings
+	}
+	return first
+}
+
+func shorten(text string, most int) string {
+	if letters := []rune(text); len(letters) > most {
+		return string(letters[:most]) + "…"
+	}
+	return text
+}
+
+// ClassList names the classes, if there are several.
+func (p firstPage) ClassList() string {
+	if p.Settings == nil || len(p.Settings.ClassNames) < 2 {
+		return ""
+	}
+	return shorten(strings.Join(p.Settings.ClassNames, ", "), 120)
+}
+
+// One is what the guarantee protects, in a word.
+func (p firstPage) One() string {
+	switch {
+	case p.Statement.UnitDeclared == "person":
+		return "person"
+	case p.Statement.Unit == "image":
+		return "image"
+	}
+	return "group of images"
+}
+
+// Who says who is protected.
+func (p firstPage) Who() string {
+	switch p.One() {
+	case "person":
+		return "Each person is protected, with all their images."
+	case "image":
+		return "Each single image is protected, not each person."
+	}
+	return "Each group of images is protected as a whole."
+}
+
+// Declared says what Who rests on.
+func (p firstPage) Declared() string {
+	s := p.Statement
+	text := "Somebody with several images is protected less."
+	if s.Unit != "image" {
+		text = "A group is " + shorten(cmp.Or(s.UnitRule, "what the owner has put together"), 130) + "."
+	}
+	switch {
+	case s.UnitDeclared == "person" && s.Unit == "image":
+		return "This rests on the owner's declaration that nobody has more than one image."
+	case s.UnitDeclared == "person":
+		return "This rests on the owner's declaration that all images of a person are in one group. " + text
+	case s.Unit != "image":
+		text += " Somebody with several groups is protected less."
+	}
+	if s.UnitDeclared == "" {
+		return text + " The owner has not declared whether there is such a person."
+	}
+	return text + " The owner chose this, or the images are not of people."
+}
+
+// FoundOf100 is the true positive rate at a false positive rate of 1 %, rounded up.
+func (p firstPage) FoundOf100() int {
+	return int(math.Ceil(100 * p.Statement.Membership[0].TruePositiveRate))
+}
+
+// GoodFor says in a few paragraphs what was measured on real images.
+func (p firstPage) GoodFor() (paragraphs []string) {
+	if p.Failure != nil {
+		return []string{"Nothing: " + p.Failure.Headline() + "."}
+	}
+	const tested = "was tested on real images that had been kept out of training."
+	learner := "A small program learned from the synthetic images alone, and "
+	if p.Direct {
+		learner = "The classifier "
+	}
+	var found []string
+	for _, sentence := range []string{p.accuracy(), p.overlap(), p.labels()} {
+		if sentence != "" {
+			found = append(found, sentence)
+		}
+	}
+	if found == nil {
+		return []string{"That is not known: nothing could be measured on real images."}
+	}
+	paragraphs = []string{"For developing and trying out software. " + learner + tested + " " + strings.Join(found, " ")}
+	note := "Each range is a 99 % interval. The figures hold for images like the owner's, and may be worse for those of other places or devices."
+	if len(p.EndedShort) > 0 {
+		note += " The run ended before it had taken all its steps."
+	}
+	return append(paragraphs, note)
+}
+
+// accuracy is "" if none was measured.
+func (p firstPage) accuracy() (text string) {
+	s := p.Score
+	switch {
+	case s != nil && s.Balanced():
+		c := s.ByClass
+		text = fmt.Sprintf("It named the right class for %s of them, counting each class alike. Guessing gives %.3g %%.",
+			section.WithError(*c.BalancedAccuracy, c.Error, c.Interval), 100/float64(c.Measured))
+		if c.Measured < len(c.Classes) {
+			text += fmt.Sprintf(" Only %d of the %d classes were large enough to be measured.", c.Measured, len(c.Classes))
+		}
+	case s != nil && s.Accuracy != nil:
+		text = "It named the right class for " + section.WithError(*s.Accuracy, s.Error, s.Interval) + " of them."
+		if c := s.ByClass; c != nil && c.MajorityAccuracy != nil {
+			text += " Always naming the most common class gives " + section.Percent(*c.MajorityAccuracy) + "."
+		}
+	case len(p.Classifiers) > 0 && p.Classifiers[0].Test != nil:
+		test := p.Classifiers[0].Test
+		return "It named the right class for " + section.WithError(test.Right, 0, wilson(test.Right, test.Images)) + " of them."
+	default:
+		return ""
+	}
+	if s.Inconclusive() {
+		return text + " That does not show that it has learned anything."
+	}
+	if s.Poor() {
+		return text + " That is poor."
+	}
+	return text
+}
+
+// wilson is Wilson's score interval for a share of n exact trials.
+func wilson(share float64, n int) *section.Interval {
+	k := section.IntervalZ * section.IntervalZ / float64(n)
+	spread := math.Sqrt(k*share*(1-share) + k*k/4)
+	return &section.Interval{max(0, (share+k/2-spread)/(1+k)), min(1, (share+k/2+spread)/(1+k))}
+}
+
+// withInterval writes a figure between 0 and 1 that has a standard error.
+func withInterval(value, deviation float64) string {
+	spread := section.IntervalZ * deviation
+	return fmt.Sprintf("%.2f (%.2f to %.2f)", value, max(0, math.Floor(100*(value-spread))/100), min(1, math.Ceil(100*(value+spread))/100))
+}
+
+func (p firstPage) overlap() string {
+	s := p.Segmentation
+	if s == nil || s.Dice == nil {
+		return ""
+	}
+	text := "The regions that it outlined overlap the true ones by " + withInterval(s.Dice.Value, s.Dice.Error) + ", where 1 is perfect."
+	if s.Fixed != nil {
+		text += fmt.Sprintf(" Always outlining the same region gives %.2f.", s.Fixed.Value)
+	}
+	return text
+}
+
+// labels gives the best and the worst of the further labels.
+func (p firstPage) labels() string {
+	var best, worst *section.AUC
+	for _, l := range p.Labels {
+		if l.AUC != nil && (best == nil || l.AUC.Value > best.Value) {
+			best = l.AUC
+		}
+		if l.AUC != nil && (worst == nil || l.AUC.Value < worst.Value) {
+			worst = l.AUC
+		}
+	}
+	if best == nil {
+		return ""
+	}
+	text := "On a scale from 0.5 for guessing to 1, it recognised one label with " + withInterval(best.Value, best.Error)
+	if best != worst {
+		text += " at best, and another with " + withInterval(worst.Value, worst.Error) + " at worst"
+	}
+	return text + "."
+}
