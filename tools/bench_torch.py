@@ -1,16 +1,15 @@
 """Compares dploda's CPU engine with PyTorch on the CPU of this machine.
 
-    python tools/bench_torch.py [--filter REGEXP] [--bfloat16] [--out FILE]   # from the repository's root
+    python tools/bench_torch.py [--filter REGEXP] [--out FILE]   # from the repository's root
 
-needs Linux, Go, and Python 3.14 with tools/requirements-bench.txt. It builds dploda
-and runs `dploda bench step` and the same work in PyTorch (cmd/gpucheck/torch_peer.py) in turn:
+needs Linux, Go, and Python 3.14 with tools/requirements-bench.txt. It runs
+gpucheck's BenchmarkOnTheProcessor and the same work in PyTorch (cmd/gpucheck/torch_peer.py) in turn:
 DP fine-tuning, pre-training and sampling of U-Nets, on one thread and on --threads.
 PEFT's layers fine-tune and ONNX Runtime samples, too (tools/other_peers.py); ratios are
 to the fastest peer. First it checks that both sides compute as much, and picks PyTorch's
 fastest way of each work.
-With --bfloat16 the sides are `--device cpu-bf16` and PyTorch under autocast.
 
-A rate is of the median step of a measurement; the table and the record have the
+The table and the record have the
 median and the range of a row's measurements. Ratios are taken within pairs.
 Threads that wait for one another suffer from other programs, PyTorch's far more
 than their share: a pair beside which others were busy is measured again, and of
@@ -41,12 +40,9 @@ import other_peers  # noqa: E402
 import torch_peer as peer  # noqa: E402
 
 Settings = namedtuple("Settings", "rank copies evaluations")
-# As in internal/run/runner/bench.go. PyTorch's ways are compared on the first.
-NETS = {
-    "general": Settings(4, 1, 5),
-    "ddpm-cifar10": Settings(4, 1, 2),
-    **dict.fromkeys(("unet32@28", "unet64@28", "unet32@32", "unet64@32"), Settings(8, 4, 10)),
-}
+# As in cmd/gpucheck/host_test.go. PyTorch's ways are compared on the first.
+NETS = dict.fromkeys(("general", "cifar"), Settings(4, 1, 10))
+BATCH = 16  # images of a step of pre-training
 TRIAL_NET = next(iter(NETS))
 WORKS = ("finetune", "pretrain", "sample")
 QUIET = 0.1  # processors that other programs may use beside a pair
@@ -62,21 +58,12 @@ def note(text):
 
 
 def dploda(program, work, net, threads, seconds):
-    """The document of one measurement on one thread and on threads."""
-    command = [program, "bench", "step", "--json", "--breakdown=false", f"--threads={threads}", f"--seconds={seconds}"]
-    if peer.AUTOCAST:
-        command.append("--device=cpu-bf16")
-    done = subprocess.run([*command, "--strict", f"--filter=^{work}/{net}$"], capture_output=True, text=True)
-    if not done.stdout:
-        sys.exit(f"dploda bench step failed: {done.stderr.strip()}")
-    if done.returncode:  # the yardstick of its shares was disturbed; its times stand
-        note(f"  {done.stderr.strip()}")
-    return json.loads(done.stdout)
-
-
-def dploda_rates(row):
-    cpu = row["busy"] * row["threads"] * row["seconds_per_step"]
-    return {"wall": row["images_per_second"], "cpu": row["images_per_step"] / cpu}
+    """One measurement: the rates, the operations of an image, the network's config and the processor's name."""
+    command = [program, "-test.run=^$", f"-test.bench=OnTheProcessor/{work}/{net}", f"-test.cpu={threads}", f"-test.benchtime={seconds}s"]
+    report = subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True, env=os.environ | {"GOMAXPROCS": str(threads)}).stdout
+    figures = {unit: float(value) for value, unit in re.findall(r"([\d.]+) (images/\S+|GFLOP/image)", report)}
+    config, cpu = (re.findall(pattern, report)[0] for pattern in (r"\{.*\}", r"cpu: (.*)"))
+    return {"wall": figures["images/s"], "cpu": figures["images/cpu-s"], "gflop": figures["GFLOP/image"], "config": json.loads(config), "processor": cpu.strip()}
 
 
 def prepare(work, net, config, images, way):
@@ -90,12 +77,12 @@ def prepare(work, net, config, images, way):
 
 
 def peers(work, net, config, images, way):
-    """What prepare returns, for each peer of a work. The others know no bfloat16."""
+    """What prepare returns, for each peer of a work."""
     s, few = NETS[net], peer.AT_A_TIME
     steps = {"torch": prepare(work, net, config, images, way)}
-    if work == "finetune" and not peer.AUTOCAST:
+    if work == "finetune":
         steps["peft"] = other_peers.peft_finetune(config, few, s.copies, s.rank), few
-    if work == "sample" and not peer.AUTOCAST:
+    if work == "sample":
         steps["onnxruntime"] = other_peers.onnx_evaluate(config, few, s.rank), few / s.evaluations
     return steps
 
@@ -137,20 +124,16 @@ def check_gradients(config):
     for way, got in results.items():
         for name, g in want.items():
             error = ((got[name] - g).norm() / g.norm()).item()
-            if not error < (0.25 if peer.AUTOCAST else 1e-3):
+            if not error < 1e-3:
                 sys.exit(f"the gradient of {name} by {' '.join(way)} is off by {error:.2g}; the comparison would be void")
 
 
-def check_flops(document, work, net, threads):
-    """Both sides must do the same work. Returns a network's counts."""
-    config = document["networks"][net]
-    flops = peer.flops(config, *NETS[net])[work]
-    for row in document["rows"]:
-        if abs(row["gflop_per_image"] * 1e9 - flops) > 1:
-            sys.exit(f"{work}/{net}: dploda does {row['gflop_per_image']} GFLOP an image and PyTorch {flops / 1e9}")
-    if document["rows"][-1]["threads"] != threads:
-        sys.exit(f"{work}/{net}: dploda measured no {threads} threads")
-    return flops / 1e9
+def check_flops(ours, work, net):
+    """Both sides must do the same work, to the four digits that Go prints. Returns its GFLOP an image."""
+    gflop = peer.flops(ours["config"], *NETS[net])[work] / 1e9
+    if abs(ours["gflop"] / gflop - 1) > 1e-3:
+        sys.exit(f"{work}/{net}: dploda does {ours['gflop']} GFLOP an image and PyTorch {gflop}")
+    return gflop
 
 
 def spread(values):
@@ -168,20 +151,19 @@ def others():
 
 def compare(program, work, net, way, args):
     """The rows of a work on a network, one for each count of threads."""
-    most, counts, pairs, steps = args.threads, sorted({1, args.threads}), [], None
+    counts, pairs, steps = sorted({1, args.threads}), [], None
     while len(pairs) < args.pairs + args.again and sum(p["others"] < QUIET for p in pairs) < args.pairs:
         clock, busy = time.perf_counter(), others()
-        document = dploda(program, work, net, most, args.seconds)
-        ours = {row["threads"]: row for row in document["rows"]}
+        ours = {t: dploda(program, work, net, t, args.seconds) for t in counts}
         if steps is None:
-            gflop = check_flops(document, work, net, most)
-            steps = peers(work, net, document["networks"][net], ours[1]["images_per_step"], way)
+            gflop = check_flops(ours[1], work, net)
+            steps = peers(work, net, ours[1]["config"], BATCH, way)
             for t in counts:
                 torch.set_num_threads(t)
                 for step, _ in steps.values():
                     step()
         pair = {
-            t: {"dploda": dploda_rates(ours[t]), **{name: torch_rates(*s, t, args.seconds) for name, s in steps.items()}}
+            t: {"dploda": ours[t], **{name: torch_rates(*s, t, args.seconds) for name, s in steps.items()}}
             for t in counts
         }
         pairs.append({"others": (others() - busy) / (time.perf_counter() - clock), **pair})
@@ -213,12 +195,11 @@ HEAD = f"{'work':9} {'net':12} threads  {'dploda, images/s':>18} {'fastest peer,
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--filter", default="", help="compare only work/network, such as finetune/unet32@28, that this matches")
+    parser.add_argument("--filter", default="", help="compare only work/network, such as finetune/general, that this matches")
     parser.add_argument("--pairs", type=int, default=3, help="measurements of each side (3)")
     parser.add_argument("--again", type=int, default=2, help="pairs more, at most, where other programs were busy (2)")
     parser.add_argument("--threads", type=int, default=2, help="threads to measure on, besides one (2)")
     parser.add_argument("--seconds", type=float, default=1, help="least time of a measurement, at least one step (1)")
-    parser.add_argument("--bfloat16", action="store_true", help="compare --device cpu-bf16 with PyTorch under autocast")
     parser.add_argument("--json", action="store_true", help="print the record instead of the table")
     parser.add_argument("--out", help="write the record to this file")
     args = parser.parse_args()
@@ -227,7 +208,7 @@ def main():
     except re.error as e:
         parser.error(f"--filter {args.filter!r} is not a regular expression: {e}")
     if not rows:
-        parser.error(f"--filter {args.filter!r} matches no row, such as finetune/unet32@28")
+        parser.error(f"--filter {args.filter!r} matches no row, such as finetune/general")
     if args.pairs < 1:
         parser.error(f"--pairs is {args.pairs}; it must be at least 1")
     if not args.seconds > 0:
@@ -240,15 +221,14 @@ def main():
     if not peer.GradSampleModule:
         parser.error("the comparison needs diffusers and opacus")
 
-    peer.AUTOCAST = args.bfloat16
     warnings.simplefilter("ignore", UserWarning)  # vmap's and Opacus', about speed
     warnings.simplefilter("ignore", torch.jit.TracerWarning)  # the exporter's, about other shapes
     torch.manual_seed(1)
     with tempfile.TemporaryDirectory() as folder:
-        program = os.path.join(folder, "dploda")
-        subprocess.run(["go", "build", "-o", program, "./cmd/dploda"], check=True)
+        program = os.path.join(folder, "gpucheck.test")
+        subprocess.run(["go", "test", "-c", "-o", program, "./cmd/gpucheck"], check=True)
         first = dploda(program, "finetune", TRIAL_NET, 1, 0.1)
-        config = first["networks"][TRIAL_NET]
+        config = first["config"]
         check_gradients(config)
         note(f"PyTorch's ways, {TRIAL_NET}, one thread:")
         ways, tried = {}, {}
@@ -258,9 +238,9 @@ def main():
         record = {
             "command": shlex.join(["python", "tools/bench_torch.py", *("FILE" if a == args.out else a for a in sys.argv[1:])]),
             "pairs": args.pairs, "seconds": args.seconds,
-            "machine": first["machine"], "cpu": first["cpu"], "level": first["level"], "peak_gflops": first["peak_gflops"],
+            "machine": f"{platform.system()}/{platform.machine()}, {os.cpu_count()} processors", "cpu": first["processor"],
             "versions": {
-                "go": first["go"], "python": platform.python_version(),
+                "go": subprocess.check_output(["go", "env", "GOVERSION"], text=True).strip(), "python": platform.python_version(),
                 **{p: version(p) for p in ("torch", "diffusers", "opacus", "peft", "onnxruntime")},
             },
             "torch_ways": {"net": TRIAL_NET, **tried},

@@ -91,6 +91,8 @@ func TestSeveralGPUsPretrainTheBaseOfOne(t *testing.T) {
 	for _, more := range [][]string{nil, {"--workers", "2", "--worker-processes"}} {
 		sameFiles(t, pretrain("cuda", more...), one, "diffusion_pytorch_model.safetensors")
 	}
+	t.Setenv("DPLODA_EMULATION_EXCLUSIVE", filepath.Join(t.TempDir(), "owners"))
+	sameFiles(t, pretrain("cuda:0", "--workers", "1", "--worker-processes"), one, "diffusion_pytorch_model.safetensors")
 }
 
 // TestAMachineServesWithItsOtherGPUs: its one worker has all, and coordinator and job outlive the failure of one.

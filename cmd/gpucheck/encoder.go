@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -15,7 +16,7 @@ import (
 
 // encoderErrors are relative to the norms of the processor's results.
 type encoderErrors struct {
-	Features float64 `json:"features"`
+	Features float64 `json:"features,omitempty"`
 	Gradient float64 `json:"gradient"`
 }
 
@@ -24,21 +25,27 @@ var mostEncoderErrors = map[cuda.Precision]encoderErrors{cuda.Float32: {4e-5, 4e
 
 func encoderChecks(*options) (checks []check) {
 	for _, p := range precisions {
-		checks = append(checks, inPrecision(p, "against the processor", func(s *testbed) (any, string, error) { return s.compareEncoders(p) }))
+		checks = append(checks, inPrecision(p, "against the processor", func(s *testbed) (any, string, error) { return s.compareEncoders(p) }),
+			inPrecision(p, "a step of steering", func(s *testbed) (any, string, error) { return s.compareSteering(p) }))
 	}
 	return checks
 }
 
-func (s *testbed) compareEncoders(p cuda.Precision) (any, string, error) {
-	dev, err := s.device(p, 2)
-	m, weights := vit.Random(1), "tiny random weights (--encoder gives real ones)"
-	if s.encoder != "" && err == nil {
-		m, err = vit.Load(s.encoder)
-		weights = s.encoder
+// loadEncoder returns that of --encoder, or else a tiny one of random weights.
+func (o *options) loadEncoder() (*vit.Model, error) {
+	if o.encoder == "" {
+		return vit.Random(1), nil
 	}
-	if err != nil {
+	return vit.Load(o.encoder)
+}
+
+func (s *testbed) compareEncoders(p cuda.Precision) (any, string, error) {
+	dev, opened := s.device(p, 2)
+	m, err := s.loadEncoder()
+	if err = errors.Join(opened, err); err != nil {
 		return nil, "", err
 	}
+	weights := cmp.Or(s.encoder, "tiny random weights (--encoder gives real ones)")
 	wantFeatures, wantGradient, onCPU := encode(cpu.New(), m)
 	features, gradient, onGPU := encode(dev, m)
 	if err := errors.Join(onCPU, onGPU); err != nil {

@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// TestLinks: the binary has no business with networks, plots or data bases.
+// TestLinks: the binary has no business with servers, plots or data bases.
 func TestLinks(t *testing.T) {
 	emulation.NeedModule(t)
 	cmd := exec.Command("go", "list", "-deps", "-tags", "cuda", ".")
@@ -40,7 +40,7 @@ func TestLinks(t *testing.T) {
 	}
 	for pkg := range strings.Lines(string(out)) {
 		pkg = strings.TrimSpace(pkg)
-		for _, heavy := range []string{"net/http", "nats", "raft", "plot", "cobra", "prometheus", "dploda/internal/run/runner", "dploda/internal/cluster/api"} {
+		for _, heavy := range []string{"nats", "raft", "plot", "cobra", "prometheus", "dploda/internal/run/runner", "dploda/internal/cluster/api"} {
 			if strings.Contains(pkg, heavy) {
 				t.Errorf("gpucheck links %s", pkg)
 			}

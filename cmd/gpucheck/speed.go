@@ -54,7 +54,11 @@ func speedChecks(o *options) []check {
 	var checks []check
 	for _, lanes := range batches {
 		for _, n := range o.nets() {
-			for _, work := range works {
+			if n.lanes > 0 && lanes != batches[0] {
+				continue
+			}
+			lanes := min(lanes, cmp.Or(n.lanes, lanes))
+			for _, work := range n.works {
 				checks = append(checks, check{fmt.Sprintf("%s %s %d", n.name, work, lanes), func(s *testbed) (any, string, error) {
 					v, err := s.measure(n, work, lanes)
 					if errors.Is(err, device.ErrNoRoom) {

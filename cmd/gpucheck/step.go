@@ -38,21 +38,7 @@ func stepChecks(o *options) []check {
 	}
 	var checks []check
 	for _, p := range precisions {
-		checks = append(checks, inPrecision(p, "against the processor", func(s *testbed) (any, string, error) {
-			want, err := s.sum(n, conformance.AsResident(cpu.New()), 1, ids(examples))
-			if err != nil {
-				return nil, "", err
-			}
-			got, err := s.sumOnGPU(n, p, lanes, 1, ids(examples))
-			if err != nil {
-				return nil, "", err
-			}
-			a := compare(got, want)
-			if !(a.Error <= mostError[p]) {
-				err = fmt.Errorf("the sum is not the processor's: the relative error may be %g", mostError[p])
-			}
-			return a, fmt.Sprintf("%s: %v", p, a), err
-		}), inPrecision(p, "the same bits", func(s *testbed) (any, string, error) {
+		checks = append(checks, againstTheProcessor(n, p, lanes, examples), againstTheProcessor(tinyStableDiffusion(), p, 2, 2), inPrecision(p, "the same bits", func(s *testbed) (any, string, error) {
 			all := ids(examples)
 			want, err := s.sumOnGPU(n, p, lanes, 1, all)
 			if err != nil {
@@ -79,6 +65,24 @@ func stepChecks(o *options) []check {
 	return checks
 }
 
+func againstTheProcessor(n net, p cuda.Precision, lanes, examples int) check {
+	return inPrecision(p, n.name+" against the processor", func(s *testbed) (any, string, error) {
+		want, err := s.sum(n, conformance.AsResident(cpu.New()), 1, ids(examples))
+		if err != nil {
+			return nil, "", err
+		}
+		got, err := s.sumOnGPU(n, p, lanes, 1, ids(examples))
+		if err != nil {
+			return nil, "", err
+		}
+		a := compare(got, want)
+		if !(a.Error <= mostError[p]) {
+			err = fmt.Errorf("the sum is not the processor's: the relative error may be %g", mostError[p])
+		}
+		return a, fmt.Sprintf("%s, %s: %v", p, n.name, a), err
+	})
+}
+
 func ids(n int) []uint32 {
 	v := make([]uint32, n)
 	for i := range v {
@@ -101,7 +105,7 @@ func (s *testbed) sum(n net, dev device.Device, streams int, ids []uint32) ([]in
 	if err != nil {
 		return nil, err
 	}
-	list, err := task.TrainList(t.config, t.spec, device.PerExample)
+	list, err := task.TrainList(t.network(), t.spec, device.PerExample)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +113,7 @@ func (s *testbed) sum(n net, dev device.Device, streams int, ids []uint32) ([]in
 	if err != nil {
 		return nil, err
 	}
-	g, err := t.gradient(exe, list, dev.Lanes(), streams)
+	g, _, err := t.gradient(exe, list, dev.Lanes(), streams)
 	if err != nil {
 		return nil, err
 	}

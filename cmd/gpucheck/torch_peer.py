@@ -2,7 +2,7 @@
 cmd/gpucheck, which brings its own network where diffusers is not installed.
 
 The network is diffusers' UNet2DModel, the adapters are y + scale * B(silu(A(x)))
-on every convolution, as in model/adapter. Everything is float32, unless AUTOCAST is set.
+on every convolution, as in model/adapter. Everything is float32.
 """
 
 import torch
@@ -18,7 +18,6 @@ except ImportError:
 
 TIMESTEPS = 1000
 AT_A_TIME = 8  # examples of a fine-tuning step: the fastest of 4, 8, 16 and 32 at 64 channels
-AUTOCAST = False  # networks run under the processor's autocast to bfloat16
 LAYOUTS = {"channels_last": torch.channels_last, "contiguous": torch.contiguous_format}
 
 
@@ -39,8 +38,6 @@ class Adapted(nn.Module):
         if self.repeated is None:
             return self.conv(x) + self.B(F.silu(self.A(x)) * self.scale)
         a, b = self.repeated
-        if AUTOCAST:  # which does not reach into PerExample's backward pass
-            x, a, b = (v.bfloat16() for v in (x, a, b))
         return self.conv(x) + PerExample.apply(x, a, b, self.A.stride, self.A.padding, self.scale, self.rule)
 
 
@@ -141,14 +138,8 @@ def trained(model):
     return {n: p for n, p in model.named_parameters() if p.requires_grad}
 
 
-def precision() -> torch.autocast:
-    """The context of a forward pass."""
-    return torch.autocast("cpu", torch.bfloat16, enabled=AUTOCAST)
-
-
 def predict(model, sample, timestep, label):
-    with precision():
-        return model(sample, timestep, class_labels=label, return_dict=False)[0]
+    return model(sample, timestep, class_labels=label, return_dict=False)[0]
 
 
 class Batch:
@@ -207,10 +198,7 @@ def by_vmap(model, batch):
     frozen = {n: p for n, p in model.named_parameters() if n not in params}
 
     def loss(params, sample, timestep, label, target):
-        with precision():
-            out = torch.func.functional_call(
-                model, (params, frozen), (sample, timestep), dict(class_labels=label, return_dict=False)
-            )
+        out = torch.func.functional_call(model, (params, frozen), (sample, timestep), dict(class_labels=label, return_dict=False))
         return (out[0] - target).square().mean()
 
     each = [

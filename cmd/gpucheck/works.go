@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -17,13 +18,13 @@ import (
 
 // The works, and how many steps of the solver an image takes in sampling.
 const (
-	finetune    = "finetune"
-	pretrain    = "pretrain"
-	sample      = "sample"
-	solverSteps = 10
+	finetune     = "finetune"
+	pretrain     = "pretrain"
+	sample       = "sample"
+	encodeImages = "encode" // as training does
+	steer        = "steer"  // one step
+	solverSteps  = 10
 )
-
-var works = []string{finetune, pretrain, sample}
 
 // streams are as many as a worker has on a GPU: the processor fills one while the GPU
 // computes the other.
@@ -40,8 +41,8 @@ func (o *options) usualLanes() int {
 func (o *options) eachWork(run func(s *testbed, n net, work string, lanes int) (any, string, error)) (checks []check) {
 	lanes := o.usualLanes()
 	for _, n := range o.nets() {
-		for _, work := range works {
-			checks = append(checks, check{n.name + " " + work, func(s *testbed) (any, string, error) { return run(s, n, work, lanes) }})
+		for _, work := range n.works {
+			checks = append(checks, check{n.name + " " + work, func(s *testbed) (any, string, error) { return run(s, n, work, min(lanes, cmp.Or(n.lanes, lanes))) }})
 		}
 	}
 	return checks
@@ -78,10 +79,10 @@ type keptStream struct {
 
 func (k *kept) NewStream() (device.Stream, error) {
 	s, err := k.Executable.NewStream()
-	if err != nil {
-		return nil, err
+	if resident, ok := s.(device.Resident); ok {
+		return &keptStream{resident, k}, nil
 	}
-	return &keptStream{s.(device.Resident), k}, nil
+	return s, err
 }
 
 func (s *keptStream) Run() error {
@@ -91,11 +92,18 @@ func (s *keptStream) Run() error {
 
 // job prepares a work of a net on the GPU that is checked.
 func (s *testbed) job(n net, work string, lanes int) (*job, error) {
-	t, err := s.trained(n)
+	dev, err := s.device(s.precision, lanes)
 	if err != nil {
 		return nil, err
 	}
-	dev, err := s.device(s.precision, lanes)
+	if work == encodeImages || work == steer {
+		encoder, err := s.loadEncoder()
+		if err != nil {
+			return nil, err
+		}
+		return guideJob(dev, encoder, n.image, work)
+	}
+	t, err := s.trained(n)
 	if err != nil {
 		return nil, err
 	}
@@ -109,13 +117,13 @@ func (t *trained) job(work string, dev device.Device) (*job, error) {
 	switch work {
 	case finetune:
 		j, prepare = &job{whole: t.batch, runs: float64(t.copies)}, t.finetuning
-		j.list, err = task.TrainList(t.config, t.spec, device.PerExample)
+		j.list, err = task.TrainList(t.network(), t.spec, device.PerExample)
 	case pretrain:
 		j, prepare = &job{whole: streams * dev.Lanes(), runs: 1}, t.pretraining
-		j.list, err = task.PretrainList(t.config)
+		j.list, err = task.PretrainList(t.network())
 	case sample:
 		j, prepare = &job{whole: 4 * streams * dev.Lanes(), runs: solverSteps}, t.sampling
-		j.list, err = task.DenoiseList(t.config, t.spec)
+		j.list, err = task.DenoiseList(t.network(), t.spec)
 	}
 	if err != nil {
 		return nil, err
@@ -131,11 +139,11 @@ func (t *trained) job(work string, dev device.Device) (*job, error) {
 // finetuning is a worker's part of a step: it takes the parameters and sums its
 // examples' clipped gradients.
 func (t *trained) finetuning(j *job, dev device.Device) error {
-	g, err := t.gradient(j.exe, j.list, dev.Lanes(), streams)
+	g, state, err := t.gradient(j.exe, j.list, dev.Lanes(), dev.Streams(runtime.GOMAXPROCS(0)))
 	if err != nil {
 		return err
 	}
-	state, sum := task.EncodeParameters(g.Mechanism.ClipNorm, t.adapter.Flat()), make([]int32, g.Mechanism.Dim+1)
+	sum := make([]int32, g.Mechanism.Dim+1)
 	j.step = func(ctx context.Context, images int) error {
 		if err := g.SetParameters(state); err != nil {
 			return err
@@ -149,7 +157,10 @@ func (t *trained) finetuning(j *job, dev device.Device) error {
 // pretraining is a step with its optimizer and moving average, as package pretraining
 // takes it.
 func (t *trained) pretraining(j *job, dev device.Device) error {
-	weights := t.base.Flat()
+	weights, err := randomize(j.exe, j.list)
+	if err != nil {
+		return err
+	}
 	optimizer, err := optim.NewAdam(len(weights), optim.DefaultAdam())
 	if err != nil {
 		return err
@@ -158,7 +169,7 @@ func (t *trained) pretraining(j *job, dev device.Device) error {
 	if err != nil {
 		return err
 	}
-	runner, err := batch.New(j.exe, dev, runtime.NumCPU())
+	runner, err := batch.New(j.exe, dev, runtime.GOMAXPROCS(0))
 	if err != nil {
 		return err
 	}
@@ -201,13 +212,13 @@ func (t *trained) pretraining(j *job, dev device.Device) error {
 }
 
 func (t *trained) sampling(j *job, dev device.Device) error {
-	if err := t.adapter.SetParams(j.exe, j.list, t.base); err != nil {
+	if _, err := randomize(j.exe, j.list); err != nil {
 		return err
 	}
 	denoiser := &diffusion.Denoiser{Adapted: j.exe, Times: t.preparation.Times, Lanes: dev.Lanes(), NoLabel: classes, Time: t.time, PrototypeChannels: t.prototypes}
 	sampler := &diffusion.Sampler{
 		Tables: t.preparation.Tables, Prediction: t.preparation.Prediction, Codec: t.preparation.Codec,
-		Solver: diffusion.DPM, Steps: solverSteps, Key: draws.SeedKey(3, "gpucheck"), Threads: streams,
+		Solver: diffusion.DPM, Steps: solverSteps, Key: draws.SeedKey(3, "gpucheck"), Threads: dev.Streams(runtime.GOMAXPROCS(0)), Decoder: undecoded{},
 	}
 	j.step = func(ctx context.Context, images int) error {
 		requests := make([]diffusion.Request, images)
@@ -218,6 +229,11 @@ func (t *trained) sampling(j *job, dev device.Device) error {
 	}
 	return nil
 }
+
+// undecoded stands for a decoder, since the network alone is measured.
+type undecoded struct{}
+
+func (undecoded) Decode(context.Context, [][]float32, func(int, []uint8)) error { return nil }
 
 // opTimes runs the list on the stream of the work and returns the seconds that each op
 // takes of a run.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device/conformance"
 	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/model/denoiser"
 )
 
 // TestOpsAreTimedOnNumbers: the stream whose ops are timed has worked, also where a step
@@ -30,5 +31,17 @@ func TestOpsAreTimedOnNumbers(t *testing.T) {
 	}
 	if !slices.ContainsFunc(gradient, func(v float32) bool { return v != 0 }) {
 		t.Error("the ops of a stream are timed that has no images")
+	}
+}
+
+func TestStableDiffusionHasThePublishedSize(t *testing.T) {
+	params, err := denoiser.Parameters(stableDiffusion().network())
+	must(t, err)
+	size := 0
+	for _, p := range params {
+		size += p.Len()
+	}
+	if size != 859_520_964 {
+		t.Errorf("it has %d parameters", size)
 	}
 }

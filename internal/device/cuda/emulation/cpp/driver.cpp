@@ -4,6 +4,7 @@
 #include "machine.cuh"
 
 #include <chrono>
+#include <fcntl.h>
 #include <functional>
 #include <map>
 #include <mutex>
@@ -148,7 +149,7 @@ API cuDeviceGetUuid_v2(char *uuid, int device) {
 }
 API cuDeviceTotalMem_v2(size_t *bytes, int) { return *bytes = memory(), OK; }
 API cuDeviceGetAttribute(int *value, int attribute, int) {
-    const std::map<int, int> h100 = {{13, 1785000}, {16, 114}, {20, (int)setting("COMPUTE_MODE", 0)}, {36, 1593000}, {37, 5120}, {75, capability() / 10}, {76, capability() % 10}};
+    const std::map<int, int> h100 = {{13, 1785000}, {16, 114}, {20, getenv("DPLODA_EMULATION_EXCLUSIVE") ? 3 : 0}, {36, 1593000}, {37, 5120}, {75, capability() / 10}, {76, capability() % 10}};
     auto a = h100.find(attribute);
     return a == h100.end() ? INVALID_VALUE : (*value = a->second, OK);
 }
@@ -163,7 +164,14 @@ API cuGetErrorString(int error, const char **text) {
 
 // The flags are for a context that is not open yet, as with drivers before CUDA 11.
 API cuDevicePrimaryCtxSetFlags_v2(int, unsigned) { return opened ? CONTEXT_ACTIVE : OK; }
-API cuDevicePrimaryCtxRetain(i64 *context, int device) { return opened = true, *context = device + 1, lost; }
+API cuDevicePrimaryCtxRetain(i64 *context, int device) {
+    if (const char *path = getenv("DPLODA_EMULATION_EXCLUSIVE")) { // a process holds a GPU by locking a byte of this file
+        static const int file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+        struct flock byte = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = device, .l_len = 1, .l_pid = 0};
+        if (fcntl(file, F_SETLK, &byte)) return INVALID_DEVICE;
+    }
+    return opened = true, *context = device + 1, lost;
+}
 API cuCtxSetCurrent(i64 context) { return current = context, OK; }
 API cuMemGetInfo_v2(size_t *free, size_t *total) { return *total = memory(), *free = *total - used, current ? lost : INVALID_CONTEXT; }
 
