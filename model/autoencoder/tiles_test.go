@@ -128,7 +128,7 @@ func TestStableDiffusionsAutoencoderFitsAGPU(t *testing.T) {
 		must(t, err)
 		onProcessor := exe.Memory().Weights + exe.Memory().ArenaPerStream
 		t.Logf("from %v: %d MB of a GPU, %d MB of a processor", input, onGPU/1e6, onProcessor/1e6)
-		if onGPU > 3e9 { // what the denoiser leaves of 8 GB
+		if onGPU > 1e9 { // two streams fit what the denoiser leaves spare of 8 GB
 			t.Error("that is too much")
 		}
 	}

@@ -283,11 +283,6 @@ func (g given) untrained(spec *config.PretrainSpec, data dataset.Dataset, d *dra
 	return base, nil
 }
 
-// newPretrainer returns the pretrainer of a config that needs nothing from elsewhere.
-func newPretrainer(spec *config.PretrainSpec, data dataset.Dataset) (*pretrainer, error) {
-	return given{start: spec.Start, dev: choice.Current()}.pretrainer(context.Background(), spec, data)
-}
-
 // pretrainer builds the network and everything that its steps need.
 func (g given) pretrainer(ctx context.Context, spec *config.PretrainSpec, data dataset.Dataset) (*pretrainer, error) {
 	d := draws.New(draws.SeedKey(spec.Seed, "pretrain"))

@@ -1,6 +1,7 @@
 package pretraining
 
 import (
+	"context"
 	"fmt"
 	"testing"
 
@@ -9,6 +10,11 @@ import (
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/nn/draws"
 )
+
+// newPretrainer returns the pretrainer of a config that needs nothing from elsewhere.
+func newPretrainer(spec *config.PretrainSpec, data dataset.Dataset) (*pretrainer, error) {
+	return given{start: spec.Start, dev: choice.Current()}.pretrainer(context.Background(), spec, data)
+}
 
 // tinyImages are n random 8x8 images of three classes.
 func tinyImages(t testing.TB, n int, seed uint64) *dataset.Memory {

@@ -5,11 +5,16 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/device/cuda"
+	"github.com/dploda/dploda/internal/device/cuda/simulation"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/phase/dpsgd"
 	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/internal/testkit/familytest"
 	"github.com/dploda/dploda/internal/testkit/testtier"
@@ -38,6 +43,43 @@ func TestMemoryCountsTheGuidesCacheAndItsGarbage(t *testing.T) {
 		if got := memory(data+"guide: {format: 6}") - memory(data); got < want || got > want+want/10 {
 			t.Errorf("%sthe guide adds %d bytes, want %d", data, got, want)
 		}
+	}
+}
+
+// The card that plan says is enough takes a worker's task, with the micro-batch that it says.
+func TestTheGPUsMemoryIsWhatAWorkerNeeds(t *testing.T) {
+	defer choice.Use(choice.Process())
+	spec, err := config.ParseRun("run.yaml", []byte("base: builtin:demo\nworkers: {count: 1, threads: 2}\nfinetune: {batch: 512}\n"+
+		"data: {kind: idx, public: true, class_names: [a, b], nominal_size: 10000}\n"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := runplan.Load(spec, spec.Base)
+	if err != nil {
+		t.Fatal(err)
+	}
+	on := func(memory int64) (least int64, text string, lanes int, err error) {
+		gpu, err := cuda.New(simulation.Machine{Cards: 1, Memory: memory}.Driver(), cuda.Options{Precision: cuda.SIMT, Lanes: 256})
+		if err != nil {
+			t.Fatal(err)
+		}
+		choice.Use(&choice.Device{Device: gpu})
+		least, text, planned := GPUMemory(r)
+		task, _, err := r.StartTraining(r.PublicWorker(WorkData(r.Base.Codec().Image, r.Classes), gpu, 2))
+		if err == nil {
+			lanes = task.(*dpsgd.Task).Lanes
+		}
+		return least, text, lanes, errors.Join(planned, err)
+	}
+	least, text, lanes, err := on(8e9)
+	if err != nil || lanes < 128 || !strings.HasSuffix(text, fmt.Sprintf("micro-batches of %d", lanes)) {
+		t.Errorf("%d lanes, %v: %s", lanes, err, text)
+	}
+	if _, text, lanes, err = on(least + least/20); err != nil || lanes != 8 || !strings.HasSuffix(text, "micro-batches of 8") {
+		t.Errorf("%d lanes, %v: %s", lanes, err, text)
+	}
+	if _, _, _, err = on(least - least/20); !errors.Is(err, device.ErrNoRoom) {
+		t.Errorf("with less than the least: %v", err)
 	}
 }
 
