@@ -69,6 +69,14 @@ func (c Choice) openCards(machine gpus) (*Device, error) {
 	if taken == nil {
 		return nil, failure
 	}
+	most := slices.MaxFunc(taken, func(a, b card) int { return cmp.Compare(a.free, b.free) }).free
+	taken = slices.DeleteFunc(taken, func(one card) bool {
+		full := one.free < min(cramped, most/2)
+		if full {
+			why[one.Ordinal] = fmt.Sprintf("only %.1f GB of its memory are free", float64(one.free)/1e9)
+		}
+		return full
+	})
 	c.remaining = ""
 	d := &Device{Choice: c}
 	d.take(taken)

@@ -85,6 +85,8 @@ func TestAutoTakesTheFastestUsableGroup(t *testing.T) {
 		"a small card beside a V100":    {[]driver.GPU{rtx3050, v100}, "1"},
 		"a small card alone":            {[]driver.GPU{rtx3050}, "0"},
 		"the fastest is busy":           {[]driver.GPU{as("busy", h100), a100}, "1"},
+		"one of a group is full":        {[]driver.GPU{as("busy", t4), t4}, "1"},
+		"one of a group is busy":        {[]driver.GPU{as("busy", a100), a100}, "0,1"},
 		"the fastest is taken":          {[]driver.GPU{as("taken", h100), t4}, "1"},
 		"one cannot be described":       {[]driver.GPU{t4, {Fault: errors.New("it has fallen off the bus")}, t4}, "0,2"},
 		"exclusive mode":                {[]driver.GPU{as("exclusive", t4)}, "0"},

@@ -52,8 +52,9 @@ func (c Choice) architectures(gpus []driver.GPU) (groups [][]driver.GPU) {
 	return groups
 }
 
-// roomy is the free memory that every base runs in.
-const roomy = 6e9
+// Bytes of free memory. Every base runs in roomy. With less than cramped, a card may fail at work that is dealt to single
+// cards, such as a classifier's replicas, so it is not joined to cards that have much more.
+const roomy, cramped = 6e9, 2e9
 
 // worth is what some cards add to a run. A card counts by the part of its memory that is free, since the programs that
 // hold the rest compute there too. One that may lack room for the run counts only if no other has it.
