@@ -2,6 +2,7 @@ package forecast
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/dploda/dploda/internal/run/runplan"
@@ -42,6 +43,13 @@ func Division(r *runplan.Plan) (shares []Share, _ error) {
 		spent, thinned = spent+own, thinned+lost
 	}
 	return append(shares, Share{HeldOut, 1 - kept}, Share{Thinned, thinned}, Share{Overhead, max(kept-spent, 0)}), nil
+}
+
+// isMinor reports whether DP-SGD only refines what other phases have learnt, with a small part of the budget.
+func isMinor(r *runplan.Plan, shares []Share) bool {
+	const small = 0.1
+	i := slices.IndexFunc(shares, func(s Share) bool { return s.Name == r.Trainer.About().Name })
+	return classSignal(r) > 0 && i >= 0 && shares[i].Share < small
 }
 
 // DivisionText leaves out what rounds to nothing.

@@ -56,6 +56,7 @@ type Forecast struct {
 	Alone          *Hours `json:"hours_alone"`
 	hours, cluster *Hours
 	classes        int
+	minorDPSGD     bool   // other phases decide what the images show, so the text leaves DP-SGD's figures out
 	gpu            string // GPUBytes for people
 	summaries      string // a line for each phase
 }
@@ -123,7 +124,7 @@ func New(ctx context.Context, spec *config.RunSpec, o Options) (*Forecast, error
 		if err != nil {
 			return nil, err
 		}
-		f.Division = shares
+		f.Division, f.minorDPSGD = shares, isMinor(held, shares)
 		f.summaries += fmt.Sprintf("how the budget of ε %g is divided (as shares of μ² in Gaussian DP, since the phases' ε do not simply add up): %s\n", spec.Privacy.Epsilon, DivisionText(shares))
 		if spec.Sites != nil {
 			if f.Sites, err = agreement.OfPlan(held); err != nil {

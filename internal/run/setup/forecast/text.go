@@ -104,8 +104,11 @@ func (r Row) Label() string {
 
 // table has one row for each ε.
 func (f *Forecast) table(b *strings.Builder) {
-	head := []string{"ε", "noise\nσ", "steps", "q", "noise/\nsignal", "with\nmomentum", "over\nthe run", "at\nbest"}
-	if f.HeldSigma > 0 {
+	head := []string{"ε"}
+	if !f.minorDPSGD {
+		head = append(head, "noise\nσ", "steps", "q", "noise/\nsignal", "with\nmomentum", "over\nthe run", "at\nbest")
+	}
+	if !f.minorDPSGD && f.HeldSigma > 0 {
 		head = append(head, fmt.Sprintf("steps at\nσ %.3g", f.HeldSigma))
 	}
 	if f.hours != nil {
@@ -125,7 +128,13 @@ func (f *Forecast) table(b *strings.Builder) {
 	for _, r := range f.Rows {
 		rows = append(rows, f.cells(r, len(head)+1))
 	}
+	if strings.Join(rows[0], "") == "" {
+		rows = rows[1:]
+	}
 	writeTable(b, rows)
+	if f.minorDPSGD {
+		return
+	}
 	b.WriteString("The table describes DP-SGD: σ is the noise multiplier, and q the sampling rate. noise/signal is the norm of one step's noise over that of the largest possible gradient sum.\n" +
 		"The next three columns give that ratio after momentum, averaged over all steps, and at the best batch size and number of steps.\n")
 	if f.HeldSigma > 0 {
@@ -141,9 +150,11 @@ func (f *Forecast) cells(r Row, n int) []string {
 		}
 		return cells
 	}
-	cells = append(cells, fmt.Sprintf("%.4g", r.Sigma), terminal.Grouped(r.Steps), fmt.Sprintf("%.3g", r.SampleRate),
-		fmt.Sprintf("%.2f", r.Noise.Step), fmt.Sprintf("%.3f", r.Noise.Momentum), fmt.Sprintf("%.4f", r.Noise.Run), fmt.Sprintf("%.4f", r.Noise.Least))
-	if f.HeldSigma > 0 {
+	if !f.minorDPSGD {
+		cells = append(cells, fmt.Sprintf("%.4g", r.Sigma), terminal.Grouped(r.Steps), fmt.Sprintf("%.3g", r.SampleRate),
+			fmt.Sprintf("%.2f", r.Noise.Step), fmt.Sprintf("%.3f", r.Noise.Momentum), fmt.Sprintf("%.4f", r.Noise.Run), fmt.Sprintf("%.4f", r.Noise.Least))
+	}
+	if !f.minorDPSGD && f.HeldSigma > 0 {
 		more := ""
 		if r.StepsAtHeld >= MaxSteps {
 			more = "over "

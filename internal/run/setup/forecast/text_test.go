@@ -26,3 +26,17 @@ func TestForecastOfAClusterIsForOneThatRuns(t *testing.T) {
 		t.Error(last)
 	}
 }
+
+func TestTheTableDescribesDPSGDOnlyWhereThatMatters(t *testing.T) {
+	for share, want := range map[float64]bool{0.1: true, 0.97: false} {
+		spec := smallPlan(t).Spec
+		spec.Mixture.Share = share
+		f, err := New(t.Context(), spec, Options{Epsilons: []float64{spec.Privacy.Epsilon}, State: t.TempDir()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if text := f.Text(); strings.Contains(text, "momentum") != want || !strings.Contains(text, "memory") {
+			t.Errorf("with a mixture's share of %v:\n%s", share, text)
+		}
+	}
+}
