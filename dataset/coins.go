@@ -43,3 +43,16 @@ func (u *Units) Select(keep func(unit int) bool) *Units {
 	}
 	return some
 }
+
+// Repeated returns the units in a cycle, until there are at least n.
+func (u *Units) Repeated(n int) *Units {
+	if u.Len() == 0 || u.Len() >= n {
+		return u
+	}
+	all := &Units{starts: []uint32{0}}
+	for unit := range n {
+		all.images = append(all.images, u.Images(unit%u.Len())...)
+		all.starts = append(all.starts, uint32(len(all.images)))
+	}
+	return all
+}

@@ -1,16 +1,10 @@
 package main
 
 import (
-	"bufio"
-	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/run/statedir"
@@ -39,7 +33,7 @@ func (f *machineFlags) chooseLedger(cmd *cobra.Command, newLedger bool) error {
 	}
 	out, flag := cmd.ErrOrStderr(), "--from-site "+terminal.Quote(site)
 	fmt.Fprintf(out, "This machine has a privacy ledger in %s. Unless the cluster takes it over, the cluster refuses the images that it has charged.\n", site)
-	if !term.IsTerminal(int(os.Stdin.Fd())) || !term.IsTerminal(int(os.Stderr.Fd())) {
+	if !canAsk() {
 		fmt.Fprintf(out, "Starting with an empty ledger. To carry that one over instead, stop now, delete %s before any job has run, and start again with %s\n", f.Folder, flag)
 		return nil
 	}
@@ -55,28 +49,4 @@ func (f *machineFlags) chooseLedger(cmd *cobra.Command, newLedger bool) error {
 	}
 	f.FromSite = site
 	return statedir.RefuseCopy(site)
-}
-
-// confirm asks until the answer is yes or no.
-func confirm(ctx context.Context, in io.Reader, out io.Writer, question string) (bool, error) {
-	lines := bufio.NewScanner(in)
-	for {
-		fmt.Fprintf(out, "%s [y/n] ", question)
-		scanned := make(chan bool, 1)
-		go func() { scanned <- lines.Scan() }() // a read cannot be interrupted; the process ends with ctx
-		select {
-		case <-ctx.Done():
-			return false, ctx.Err()
-		case ok := <-scanned:
-			if !ok {
-				return false, io.EOF
-			}
-		}
-		switch strings.ToLower(strings.TrimSpace(lines.Text())) {
-		case "y", "yes":
-			return true, nil
-		case "n", "no":
-			return false, nil
-		}
-	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/command/inspect"
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/network/hub"
@@ -33,6 +34,7 @@ func (f *draftFlags) register(cmd *cobra.Command) {
 	f.Known = new(inspect.Known)
 	layoutFlags(flags, f.Known)
 	unitFlags(flags, &f.UnitFolder, &f.UnitTag, &f.UnitPattern, &f.UnitArray, &f.Units, &f.UnitColumn, &f.UnitFallback)
+	flags.StringVar(&f.Protects, "protect", "", "person declares that nobody has several images, or that the unit flags group them by person; image, that single images are all that is protected (data.protects; default: ask at a terminal, and else declare nothing)")
 	flags.Lookup("unit-column").Usage = "the column of --units, or else of --table, that names the units (data.unit_column)"
 	flags.StringVar(&f.CropMargins, "crop-margins", "", "percentages to cut off every image at its top, bottom, left or right, such as top=12,left=5 (data.transform.crop_margins)")
 	flags.StringVar(&f.Window, "window", "", "for images of more than 8 bits, the range of values from black to white, such as 0..4095 (data.transform.window)")
@@ -88,9 +90,16 @@ func (f *draftFlags) check(cmd *cobra.Command) error {
 	return nil
 }
 
-// newDraft downloads what the flags name, and reads the folder.
+// newDraft asks what the flags leave open, downloads what they name, and reads the folder.
 func (f *draftFlags) newDraft(cmd *cobra.Command, folder string) (_ *draft.Draft, err error) {
 	o := &f.Options
+	_, missing := os.Stat(folder)
+	asks := missing == nil && o.Undeclared() && canAsk()
+	if asks {
+		if err := f.askWhoIsProtected(cmd, folder); err != nil {
+			return nil, err
+		}
+	}
 	if o.BaseName, err = (output{}).download(cmd, &o.Base, hub.Base); err != nil {
 		return nil, err
 	}
@@ -103,8 +112,21 @@ func (f *draftFlags) newDraft(cmd *cobra.Command, folder string) (_ *draft.Draft
 	o.Hub, o.Beside = baseHub{cmd}, filepath.Dir(f.out)
 	o.ContactSheet = strings.TrimSuffix(f.out, filepath.Ext(f.out)) + ".private.png"
 	o.Manifest = strings.TrimSuffix(filepath.Base(f.out), filepath.Ext(f.out)) + config.ManifestEnding
+	d, err := f.read(cmd, folder)
+	if !asks || o.Units == "" || o.ScoreOn != "" || !problem.UnclearScore.In(err) { // a table of people often lacks the test images
+		return d, err
+	}
+	question := terminal.Harmless(err.Error()) + "\nScore on a held-out part of the training images instead?"
+	if yes, _ := confirm(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), question); !yes {
+		return nil, err
+	}
+	o.ScoreOn = "held-out"
+	return f.read(cmd, folder)
+}
+
+func (f *draftFlags) read(cmd *cobra.Command, folder string) (*draft.Draft, error) {
 	read, end := readingAlone()
-	o.Known.Read = read
 	defer end()
-	return draft.New(cmd.Context(), folder, *o)
+	f.Known.Read = read
+	return draft.New(cmd.Context(), folder, f.Options)
 }

@@ -12,7 +12,7 @@ import (
 // usualFlags are all that --help shows of a command with many flags.
 var usualFlags = map[string]string{
 	"dploda demo":          "out workers dry-run",
-	"dploda init":          "nominal-size epsilon size hours out unit-folder table",
+	"dploda init":          "nominal-size protect epsilon size hours out unit-folder table",
 	"dploda run":           "data out workers dry-run",
 	"dploda sample":        "run out n classes seed format",
 	"dploda retrain":       "run out n epochs",
@@ -32,7 +32,7 @@ type flagGroup struct{ title, patterns string }
 
 // folderFlags divide the other flags of the commands that read a folder as init does. A flag stands in the first group that it matches.
 var folderFlags = []flagGroup{
-	{"The unit of privacy, if a person or object has several images", "unit*"},
+	{"The unit of privacy, if a person or object has several images", "protect unit*"},
 	{"Classes and labels", "image label* skip-label bins values separator empty uncertain other missing decimal sheet paths class*"},
 	{"Masks and boxes", "annotations kind box* unannotated unturned"},
 	{"Files to read", "train test test-table ignore skip-dicom archives follow-links slices slice-*"},

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"os/signal"
 	"strings"
+	"syscall"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -64,6 +66,11 @@ func setHelp(root *cobra.Command) {
 		"Flags:\n{{.LocalFlags.FlagUsages |", "{{flagSections . |",
 		"FlagUsages |", "FlagUsagesWrapped width |",
 	).Replace(root.UsageTemplate()))
+	usual := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		signal.Reset(syscall.SIGPIPE) // see onHangUp: cobra would complain of a reader that has seen enough
+		usual(cmd, args)
+	})
 	root.SetHelpCommandGroupID(root.Groups()[len(root.Groups())-1].ID)
 }
 

@@ -31,8 +31,8 @@ the images alone; the config holds no count but --nominal-size.
 Images keep their size up to 128 pixels. Unless they are very small, a pre-trained encoder steers
 the synthetic ones, and init downloads it.
 
-ε protects one unit, which by default is one image. If a person has several images, say which belong
-together, such as with --unit-folder. init stops where a setting would reveal a few units, and where
+ε protects one unit, which by default is one image. At a terminal, init asks whether a person may have
+several, and helps to group them. A script answers with --protect and flags such as --unit-folder. init stops where a setting would reveal a few units, and where
 a run would waste its budget.
 
 If the folder has only grown since earlier runs, the config reads the units that none has charged. They

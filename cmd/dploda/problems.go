@@ -21,6 +21,7 @@ const problemsVariable = "DPLODA_PROBLEMS"
 
 // flagOfKey has the config keys whose flag of 'dploda init' is not their last part.
 var flagOfKey = map[string]string{
+	"data.protects":    "protect",
 	"data.class_names": "class", "data.attributes": "label", "data.annotations.values": "kind",
 }
 
@@ -59,17 +60,10 @@ func flagsOf(cmd *cobra.Command, problems problem.List) string {
 	var flags []string
 	head := "\nAs flags: "
 	for _, s := range settings {
-		name := flagFor(s.Key)
-		if cmd.Flag(name) == nil {
+		if cmd.Flag(flagFor(s.Key)) == nil {
 			head = "\nAs flags of 'dploda init': "
 		}
-		flag := "--" + name
-		switch {
-		case strings.Contains(s.Value, "*") && !strings.Contains(s.Value, "'"): // as the manual writes patterns
-			flag += " '" + s.Value + "'"
-		case s.Value != "":
-			flag += " " + terminal.Quote(s.Value)
-		}
+		flag := asFlag(s)
 		if !slices.Contains(flags, flag) {
 			flags = append(flags, flag)
 		}
@@ -78,6 +72,18 @@ func flagsOf(cmd *cobra.Command, problems problem.List) string {
 		return ""
 	}
 	return head + terminal.Harmless(strings.Join(flags, ", "))
+}
+
+// asFlag is a setting as it is typed.
+func asFlag(s problem.Setting) string {
+	flag := "--" + flagFor(s.Key)
+	switch {
+	case strings.Contains(s.Value, "*") && !strings.Contains(s.Value, "'"): // as the manual writes patterns
+		return flag + " '" + s.Value + "'"
+	case s.Value != "":
+		return flag + " " + terminal.Quote(s.Value)
+	}
+	return flag
 }
 
 // writeEvent writes a line of JSON for a program that has asked for problems.

@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/command/lobby"
@@ -157,7 +156,7 @@ func (p *proposing) showSurvey(cmd *cobra.Command) error {
 
 // confirmNames asks at a terminal, since the names were read off private files and cannot be taken back.
 func (p *proposing) confirmNames(cmd *cobra.Command) error {
-	if !term.IsTerminal(int(os.Stdin.Fd())) || !term.IsTerminal(int(os.Stderr.Fd())) {
+	if !canAsk() {
 		return nil
 	}
 	question := fmt.Sprintf("Whoever has the invitation will see these names, without noise: %q\nMay they be public?", p.party.Proposal.Names())

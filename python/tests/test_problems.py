@@ -1,5 +1,7 @@
 """What stops a fit before anything is spent, and the keyword that decides it."""
 
+from unittest import mock
+
 import dploda
 from test_synthesizer import IMAGES, LABELS, PATIENTS, Case, needs
 
@@ -22,6 +24,21 @@ class TestProblems(Case):
         self.assertIn("fit will stop", str(self.synthesizer().preview(table, "label").warnings))
         overruled = self.synthesizer(data__skip_checks=["people"]).preview(table, "label")
         self.assertNotIn("unless this is mended", str(overruled.warnings))
+
+    def test_a_person_is_asked_who_is_protected(self) -> None:
+        def begin(answers: object, *args: object) -> str | None:
+            """Returns data.protects of the config that fit would run."""
+            synth = self.synthesizer()
+            with (mock.patch("dploda.people.can_ask", return_value=True), mock.patch("builtins.input", side_effect=answers),
+                  mock.patch.object(synth, "_register", side_effect=InterruptedError), self.assertRaises(InterruptedError)):
+                synth.fit(IMAGES, LABELS, *args)
+            return synth._workspace.stored_config()["data"].get("protects")
+
+        self.assertEqual(begin(["", "N"]), "person")
+        self.assertIsNone(begin(NotImplementedError))
+        self.assertIsNone(begin(AssertionError, PATIENTS))
+        with self.assertRaisesRegex(dploda.Error, "groups=patients"):
+            begin(["y"])
 
     def test_a_message_without_a_kind_is_not_quoted(self) -> None:
         for name in "train-images-idx3-ubyte", "train.bin":

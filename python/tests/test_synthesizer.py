@@ -61,6 +61,27 @@ class Case(unittest.TestCase):
         return list(map(str, paths))
 
 
+class HeldOut(Case):
+    def test_public_images_are_scored_on_test_images(self) -> None:
+        synth = self.synthesizer(evaluate={"epochs": 1}).fit(IMAGES[:90], LABELS[:90], test=(IMAGES[90:], LABELS[90:]), public=True)
+        self.assertIn("30 separate test images", (self.work / "state/synthesizers/cells/fit.private.txt").read_text())
+        self.assertEqual(len(synth.sample(3)[0]), 3)
+
+    def test_public_images_need_no_test_images(self) -> None:
+        self.assertEqual(len(self.synthesizer(evaluate={"epochs": 1}).fit(IMAGES, LABELS, public=True).sample(3)[0]), 3)
+
+    @needs("pandas", "PIL")
+    def test_test_images_keep_their_groups(self) -> None:
+        import pandas as pd
+        table = pd.DataFrame({"path": self.files(), "kind": LABELS, "who": PATIENTS})
+        for args, test in ((table[:90], "kind", "who"), table[90:]), ((IMAGES[:90], LABELS[:90], PATIENTS[:90]), (IMAGES[90:], LABELS[90:], PATIENTS[90:])):
+            synth = self.synthesizer(nominal_size=50, evaluate={"epochs": 1})
+            synth.preview(*args, test=test, score_on="test")
+            self.assertTrue(synth._spec and synth._spec["score"]["test_images"])
+        with self.assertRaisesRegex(TypeError, "same form"):
+            synth.preview(*args, test=test[:2])
+
+
 class Encoders(Case):
     def test_fit_stops_if_the_encoder_cannot_be_downloaded(self) -> None:
         synth = dploda.Synthesizer("cells", state=self.work / "state", epsilon=8, nominal_size=100, class_names=NAMES)

@@ -127,6 +127,9 @@ type Data struct {
 	// NominalSize is the declared number of private images or, if they are grouped, of units. It sets the sampling rate
 	// and is published, so give a rough figure and not the exact count.
 	NominalSize int `yaml:"nominal_size,omitempty"`
+	// Repeat makes a rehearsal of a few public images: they are repeated until there are NominalSize units, so that they
+	// get the noise of so many. ε does not hold then, so the run needs --test-seed.
+	Repeat bool `yaml:"repeat,omitempty"`
 	// SkipChecks lists the checks before the first charge that only warn, and do not refuse the run.
 	SkipChecks []string `yaml:"skip_checks,omitempty"`
 }
@@ -306,6 +309,7 @@ func (d *Data) check(c *checker) {
 	if d.Copies != "" {
 		c.oneOf("data.copies", d.Copies, CopiesOnce)
 	}
+	c.require("data.repeat", !d.Repeat || d.Public, "is for images declared public: ε does not hold for repeated ones")
 	if d.Protects != "" {
 		c.oneOf("data.protects", d.Protects, ProtectsPerson, ProtectsImage)
 		c.require("data.protects", d.Protects != ProtectsImage || d.UnitSources() == 0, "is image, but the images are grouped into units: say person, or leave it out")

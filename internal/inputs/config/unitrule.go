@@ -13,6 +13,10 @@ const (
 
 // UnitRule says what one unit is, without naming a file; "" if each image is one.
 func (d *Data) UnitRule() string {
+	noPerson := ", not one person"
+	if d.Protects == ProtectsPerson {
+		noPerson = ""
+	}
 	switch {
 	case d.Units != "" || d.UnitColumn != "":
 		rule := "all images to which the owner's table gives the same unit"
@@ -26,7 +30,7 @@ func (d *Data) UnitRule() string {
 	case d.UnitFolder != 0:
 		return fmt.Sprintf("all images within folders of the same name (data.unit_folder: %d)", d.UnitFolder)
 	case d.UnitTag == "SOPInstanceUID":
-		return "one DICOM file (SOPInstanceUID), not one person"
+		return "one DICOM file (SOPInstanceUID)" + noPerson
 	case d.UnitTag != "":
 		return "all DICOM files with the same " + d.UnitTag
 	case d.UnitPattern != "":
@@ -34,7 +38,7 @@ func (d *Data) UnitRule() string {
 	case d.UnitArray != "":
 		return fmt.Sprintf("all images with the same value in the owner's array %q", d.UnitArray)
 	case d.Slices.Count > 0:
-		return "one volume (one file, or the DICOM files with the same SeriesInstanceUID), not one person"
+		return "one volume (one file, or the DICOM files with the same SeriesInstanceUID)" + noPerson
 	}
 	return ""
 }

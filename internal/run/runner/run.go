@@ -110,6 +110,9 @@ func Run(ctx context.Context, spec *config.RunSpec, opts RunOptions, obs watch.O
 		return nil, errors.New("--test-seed makes the noise predictable, so it needs data.public: true, " +
 			"which says that the images are no secret")
 	}
+	if opts.TestSeed == nil && spec.Data.Repeat {
+		return nil, errors.New("ε does not hold for repeated images (data.repeat), so the run may write no privacy statement: add --test-seed 1")
+	}
 	resolve := runplan.ResolveAt
 	if disk.Exists(opts.Out, "stages", rundir.StageReport) { // the run will train no more, so a superseded method is accepted
 		resolve = runplan.LoadFinished

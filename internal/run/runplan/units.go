@@ -25,5 +25,8 @@ func (r *Plan) Split(data dataset.Dataset, all *dataset.Units) (training, heldOu
 		coins := dataset.Coins(key[:], data, training)
 		training = training.Select(func(u int) bool { return coins[u] < r.Spec.DataShare })
 	}
+	if r.Spec.Data.Repeat {
+		training = training.Repeated(r.Spec.Nominal())
+	}
 	return training, heldOut
 }

@@ -3,9 +3,12 @@
 Errors quote no label, group, path or count, because a notebook saves them.
 """
 
+import copy
 import hashlib
+import itertools
 import numbers
 import os
+import random
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import PurePath
@@ -58,6 +61,7 @@ class Examples:
         own_column = label_column or next((name for name in LABEL_COLUMNS if name in first), None)
         label_columns = [label_column] if label_column else list(labels) if label_table.are_columns(labels, first) else []
         self.kept = list(dict.fromkeys(name for name in (own_column, group_column, *label_columns, *filter(people.is_person, first)) if name))
+        self.named_columns = label_column or label_columns or None, group_column  # labels and groups of more rows like these
         columns, paths = self.read()
         self.marks = [] if marks is None or self.region_column else aligned(marks, self.regions.keyword, data, paths)
 
@@ -119,6 +123,22 @@ class Examples:
             if self.digests and self.digest(row) != self.digests[i]:
                 raise ValueError(RANDOM)
             yield row[self.image_column]
+
+    def held_out(self) -> tuple[Examples, Examples]:
+        """Divides public examples without regions into nine tenths for training, and test images."""
+        units = list(dict.fromkeys(self.units()))
+        test = set(random.Random(0).sample(units, len(units) // 10 + 1))
+        return self.part([unit not in test for unit in self.units()]), self.part([unit in test for unit in self.units()])
+
+    def part(self, chosen: list[bool]) -> Examples:
+        def of(values: Iterable[Any]) -> list[Any]:
+            return list(itertools.compress(values, chosen))
+
+        part = copy.copy(self)
+        part.rows = [self.rows[i] for i in of(range(len(self)))]
+        part.digests, part.extents, part.classes, part.groups = of(self.digests), of(self.extents), of(self.classes), self.groups and of(self.groups)
+        part.table = self.table and self.table._replace(columns={name: of(values) for name, values in self.table.columns.items()})
+        return part
 
     def annotations(self) -> Iterable[Any]:
         """Each image's mask or boxes. Those in the items are read again, as all may not fit into memory."""

@@ -1,11 +1,14 @@
-"""Notices that several images seem to be one person's, as `dploda init` does in a folder.
+"""Asks whether a person has several images, and notices signs of it, as `dploda init` does in a folder.
 
-The program cannot, because it gets neither the other columns nor the names of the files.
+The program can do neither, because it gets no keyboard, and neither the other columns nor the names of the files.
 """
 
 import re
+import sys
 from collections.abc import Mapping, Sequence
 from typing import Any
+
+from dploda.program import Refused
 
 PERSON_COLUMN = re.compile(r"(patient|subject|person|participant|client|customer|donor|owner|individual|animal|case|mrn|pid|user|writer|study|series|slide|lesion)"
                            r"(s|id|uid|no|nr|nummer|number|name|code|key)*")
@@ -16,6 +19,40 @@ FIRST_NUMBER = re.compile(r"(?:^|/)([^/\d]*\d[^/_ -]*)[-_ ][^/]*$")
 DATE = re.compile(r"(^|\D)(19|20)\d\d(-?[01]\d-?[0-3]\d)?$")
 
 COUNT_PEOPLE = "and let nominal_size count people"
+
+QUESTION = """May one person, such as a patient, have several of these images: slices, views or visits?
+A person who has is protected far less than ε says, unless the images are grouped.
+  y  yes, or I am not sure: show me how to group them
+  n  no, each image is of another person (protect="person")
+  x  the images are not of people, or I can only protect single images (protect="image")"""
+HOW_TO_GROUP = """Nothing was spent. Say whose each image is, pass protect="person", and let nominal_size count people.
+  images in memory: groups=patients, with one id for each image, or groups="COLUMN" of a DataFrame
+  a folder for each person: unit_folder=1
+  the person in each file's name: unit_pattern="UNIT_slice*"
+  DICOM files: unit_tag="PatientID"
+  a table beside the folder: units="people.csv", unit_column="patient"
+preview(...) with the same arguments shows the result, and spends nothing."""
+
+
+def can_ask() -> bool:
+    in_notebook = "ipykernel" in sys.modules and type(sys.stdout).__module__.startswith("ipykernel")
+    return in_notebook or all(stream is not None and stream.isatty() for stream in (sys.stdin, sys.stderr))
+
+
+def ask(signs: Sequence[str]) -> str | None:
+    """Returns the owner's value of protect=, or None if nobody is there to answer."""
+    if not can_ask():
+        return None
+    print(QUESTION, file=sys.stderr, flush=True)
+    answer = ""
+    while answer not in ("y", "yes", "n", "no", "x"):
+        try:
+            answer = input("[y/n/x] ").strip().lower()
+        except NotImplementedError:  # a notebook that is run as a script
+            return None
+    if answer.startswith("y"):
+        raise Refused("\n".join([*signs, HOW_TO_GROUP]), ["people"])
+    return "image" if answer == "x" else "person"
 
 
 def is_person(column: Any) -> bool:

@@ -17,47 +17,59 @@ from dploda.label_table import LabelTable
 from dploda.regions import BOX_COLUMNS
 
 
-def stage(examples: Examples, folder: Path, window: str | None) -> tuple[dict[str, Any], list[str]]:
+def stage(examples: Examples, folder: Path, window: str | None, test: Examples | None = None) -> tuple[dict[str, Any], list[str]]:
     """Fills an empty folder. Returns the options with which `dploda init` reads it, and remarks for the owner."""
-    images: Iterable[Any] = examples.images()
+    splits = {"": examples} | ({"test_": test} if test else {})  # by the prefix of their files
+    images: dict[str, Iterable[Any]] = {prefix: split.images() for prefix, split in splits.items()}
     options, remarks = {}, examples.remarks
+    if test and (bool(test.extents), bool(test.groups), bool(test.table)) != (bool(examples.extents), bool(examples.groups), bool(examples.table)):
+        raise TypeError("test= must have images, labels and groups in the same form as those for training")
     if examples.extents:
-        convert = pixels.Conversion(examples.extents, examples.units(), window)
-        images, remarks = map(convert, images), remarks + convert.remarks
+        convert = pixels.Conversion([extent for split in splits.values() for extent in split.extents],
+                                    [(prefix, unit) for prefix, split in splits.items() for unit in split.units()], window)
+        images, remarks = {prefix: map(convert, own) for prefix, own in images.items()}, remarks + convert.remarks
         options = {"window": convert.window} if convert.window else {}
         if convert.stackable and not examples.table and examples.regions.given is None:
-            write_arrays(images, examples, folder)
+            for prefix, split in splits.items():
+                write_arrays(images[prefix], split, folder, prefix)
             return options | {"unit_array": "groups" if examples.groups else None}, remarks
-    table = examples.table or LabelTable({"label": [examples.class_names[label] for label in examples.classes]}, True, {"label": "label"})
+    table = table_of(examples)
     image, unit = unused("image", table.columns), unused("unit", table.columns)
     within = "" if examples.regions.given is None else "images/"
-    names = write_files(images, image, table.columns | ({unit: examples.groups} if examples.groups else {}), folder, within)
+    names = {prefix: write_files(images[prefix], image, table_of(split).columns | ({unit: split.groups} if split.groups else {}), folder, within, prefix)
+             for prefix, split in splits.items()}
     if examples.regions.masks is not None:
         write_masks(examples, folder / "masks")
     elif examples.regions.boxes is not None:
-        write_boxes(examples, names, folder / "boxes.csv")
+        write_boxes(examples, names[""], folder / "boxes.csv")
+    if test:
+        options["test_table"] = "test_labels.csv"
     return options | table.options | {"table": "labels.csv", "image": image, "follow_links": True, "unit_column": unit if examples.groups else None}, remarks
+
+
+def table_of(examples: Examples) -> LabelTable:
+    return examples.table or LabelTable({"label": [examples.class_names[label] for label in examples.classes]}, True, {"label": "label"})
 
 
 def unused(name: str, columns: Iterable[str]) -> str:
     return unused(name + "_", columns) if name in map(str.lower, columns) else name
 
 
-def write_arrays(images: Iterable[Any], examples: Examples, folder: Path) -> None:
-    with open(folder / "images.npy", "wb") as file:  # one image at a time, as all may not fit into memory
+def write_arrays(images: Iterable[Any], examples: Examples, folder: Path, prefix: str) -> None:
+    with open(folder / f"{prefix}images.npy", "wb") as file:  # one image at a time, as all may not fit into memory
         np.lib.format.write_array_header_1_0(file, {"descr": "|u1", "fortran_order": False, "shape": (len(examples), *examples.extents[0].shape)})
         for image in images:
             file.write(image.tobytes())
-    np.save(folder / "labels.npy", np.array(examples.classes, dtype=np.int64))
+    np.save(folder / f"{prefix}labels.npy", np.array(examples.classes, dtype=np.int64))
     if examples.groups:
-        np.save(folder / "groups.npy", np.array(examples.groups))
+        np.save(folder / f"{prefix}groups.npy", np.array(examples.groups))
 
 
-def write_files(images: Iterable[Any], image_column: str, columns: Mapping[str, list[str]], folder: Path, within: str) -> list[str]:
+def write_files(images: Iterable[Any], image_column: str, columns: Mapping[str, list[str]], folder: Path, within: str, prefix: str) -> list[str]:
     """Names each file by its position, so that the program's messages point to the caller's rows. Returns these names."""
     (folder / within).mkdir(exist_ok=True)
-    names = [within + write_file(image, folder / within / f"{i:08d}").name for i, image in enumerate(images)]
-    with open(folder / "labels.csv", "w", encoding="utf-8", newline="") as file:
+    names = [within + write_file(image, folder / within / f"{prefix}{i:08d}").name for i, image in enumerate(images)]
+    with open(folder / f"{prefix}labels.csv", "w", encoding="utf-8", newline="") as file:
         csv.writer(file, quoting=csv.QUOTE_ALL).writerows([[image_column, *columns], *zip(names, *columns.values(), strict=True)])
     return names
 

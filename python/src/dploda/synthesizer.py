@@ -17,7 +17,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from dploda import cluster as jobs
-from dploda import config, keywords, staging
+from dploda import config, keywords, people, staging
 from dploda.examples import Examples
 from dploda.problems import Problem, explain, skipped
 from dploda.program import Error, Refused, StrPath, command, execute, flags, query
@@ -137,7 +137,10 @@ class Synthesizer:
             kinds: the names of the masks' values 1, 2 and so on, or of the boxes' kinds 0, 1 and so on; or a dict
                 of names and their values. They become public.
             **options: flags of `dploda init`, such as size=64, hours=2 or unit_folder=1. method="loda" trains
-                DP-LoDA alone, as published.
+                DP-LoDA alone, as published. protect="person" declares that nobody has several images, or that the groups are
+                persons; protect="image", that only single images are protected. Without it or groups, fit asks where it can.
+                test=(images, labels) gives held-out images for the score, with groups as a third item. public=True declares all images
+                public, so that the run needs no budget, and the report has exact accuracies on the test images.
         """
         if options.get("method") == "direct":
             raise ValueError('method="direct" trains a classifier, and no Synthesizer: write its config with `dploda init --method direct`, and run that')
@@ -307,6 +310,8 @@ class Synthesizer:
 
     def _stage(self, images: Any, labels: Any, groups: Any, image_column: str | None, options: dict[str, Any], earlier: bool = False,
                regions: Regions | None = None) -> Input:
+        options = dict(options)
+        held_out = None if isinstance(images, str | os.PathLike) else options.pop("test", None)
         options = keywords.as_flags(options, reserved=("name", "state", "force"))
         of_regions = regions.options(staged=not isinstance(images, str | os.PathLike)) if regions else {}
         if isinstance(images, str | os.PathLike):
@@ -318,7 +323,16 @@ class Synthesizer:
         if not earlier:
             options = keywords.for_staged_labels(options, list(examples.table.columns) if examples.table else [])
         window = options.get("window") or keywords.lookup(self._keys, "data.transform.window")
-        own, remarks = staging.stage(examples, folder, window if isinstance(window, str) else None)
+        test = None
+        if held_out is not None:
+            if isinstance(held_out, str | os.PathLike | list) or examples.regions.given is not None:
+                raise TypeError("test= takes (images, labels), (images, labels, groups), or a data set with the same columns. With masks or boxes, pass a folder")
+            x, y, units = (*held_out, None, None)[:3] if isinstance(held_out, tuple) else (held_out, *examples.named_columns)
+            test = Examples(x, y, units, image_column, self.class_names, earlier)
+        elif options.get("public") and examples.regions.given is None:
+            examples, test = examples.held_out()
+            examples.remarks.append("a tenth of the images is held out to measure accuracy; pass test= to train on all")
+        own, remarks = staging.stage(examples, folder, window if isinstance(window, str) else None, test)
         return Input(folder, keywords.join(own | of_regions, options), remarks, examples.labels_are_names, not examples.table or examples.table.has_classes,
                      examples.people)
 
@@ -369,6 +383,10 @@ class Synthesizer:
             warnings = [warning for warning in warnings if warning.check != "people"]
         return spec, data.remarks + [str(warning) for warning in dict.fromkeys(warnings)]
 
+    def _units_by_keys(self) -> bool:
+        """Whether config keys, of which init knows nothing, say who is protected."""
+        return any(value and key.startswith(("unit", "protects", "public")) for key, value in (self._keys.get("data") or {}).items())
+
     def _people_refusal(self, data: Input, spec: config.Config) -> str | None:
         """Why fit stops for images in memory, whose names and other columns the program does not see."""
         if not data.people or spec["data"].get("public") or "people" in spec["data"].get("skip_checks", ()):
@@ -390,10 +408,15 @@ class Synthesizer:
 
     def _tell(self, remarks: list[str], draft_name: str) -> None:
         found = self._workspace.folder / f"{draft_name}.private.txt"
-        whole = found.read_text(encoding="utf-8") if self._show_private else f"what dploda found in the images, for their owner: {found}"
+        whole = found.read_text(encoding="utf-8")
+        if not self._show_private:
+            protected = [] if self._units_by_keys() else re.findall(r"(?m)^protected at ε .*", whole)[-1:]
+            whole = "\n".join([*(line.replace("--protect person", 'protect="person"') for line in protected), f"what dploda found in the images, for their owner: {found}"])
         print(*(f"note: {remark}" for remark in remarks), whole, sep="\n", file=sys.stderr)
 
     def _begin(self, data: Input, request: dict[str, Any], drafter: Drafter | None = None) -> config.Config:
+        if not self._units_by_keys() and not any(value and name.startswith(("unit", "protect", "public")) for name, value in data.options.items()):
+            data = dataclasses.replace(data, options=data.options | {"protect": people.ask(data.people)})
         spec, remarks = self._configure(data, "fit", drafter)
         if refusal := self._people_refusal(data, spec):
             raise Refused(refusal, ["people"])
@@ -417,6 +440,8 @@ class Synthesizer:
                 config.write(workspace.request, request | {"labels_are_names": data.labels_are_names})
                 return config.without_none(config.merge(config.merge(config.read(workspace.run / "config.yaml"), stated), keys))
         workspace.refuse_changes(request)
+        if data.options.get("protect") not in (None, workspace.stored_config()["data"].get("protects")):
+            raise workspace.changed("protect")
         free: dict[str, Any] = {"workers": self._keys.get("workers"), "base": None if self._on_cluster else self._local_base()}
         if not self._on_cluster and (encoder := local_folder(self._encoder(data.options))):
             free["guide"] = {"encoder": encoder}

@@ -73,7 +73,8 @@ class Workspace:
 
 
 def comparable(request: dict[str, Any]) -> dict[str, Any]:
-    """Leaves out where a local base or encoder lies. The program compares their hashes."""
+    """Leaves out where a local base or encoder lies, whose hashes the program compares, and protect=, which the config has."""
+    request = request | {"options": {name: value for name, value in request.get("options", {}).items() if name != "protect"}}
     for key in () if request["cluster"] else ("config keys.base", "config keys.guide.encoder", "options.encoder"):
         model = keywords.lookup(request, key)
         if isinstance(model, str) and model not in ("", "none") and not model.startswith(("builtin:", "hf:")):

@@ -34,6 +34,7 @@ func (d *draft) check(spec *config.RunSpec, data preflight.Data) (notes problem.
 		return append(notes, look...), nil // the forecast says why there is no such run
 	}
 	if verdict, sentence := data.JudgeSmallestClass(r); sentence != "" && !d.Proposal {
+		d.noisyClass = verdict != forecast.Good
 		kind := problem.Aside
 		if verdict == forecast.Noisy {
 			kind = problem.NoisyClass

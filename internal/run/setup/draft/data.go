@@ -34,6 +34,8 @@ type dataValues struct {
 	CopiesOnce   bool
 	Manifest     string
 	UnitFallback string
+	Protects     string
+	Repeat       bool
 	Attributes   []attributes.Column
 }
 
@@ -42,7 +44,7 @@ func (d *draft) dataValues() dataValues {
 	if d.found.Attributes == nil { // which speak for themselves
 		reading = d.found.Lines()
 	}
-	return dataValues{Layout: d.found.Layout, Attributes: d.found.Attributes, Reading: reading, Units: d.grouping, Grouped: d.grouped(), ReadOff: d.readOff(), SkipChecks: d.skippedChecks(), Manifest: d.manifest, UnitFallback: d.UnitFallback, CopiesOnce: d.countsCopiesOnce()}
+	return dataValues{Layout: d.found.Layout, Attributes: d.found.Attributes, Reading: reading, Units: d.grouping, Grouped: d.grouped(), ReadOff: d.readOff(), SkipChecks: d.skippedChecks(), Manifest: d.manifest, UnitFallback: d.UnitFallback, Protects: d.Protects, Repeat: d.rehearses(), CopiesOnce: d.countsCopiesOnce()}
 }
 
 // countsCopiesOnce is false for an owner who overrules the check copies, and so wants every file read.
@@ -84,7 +86,7 @@ func surveyData(dir string, o Options) (*draft, error) {
 		*height, *width = box.Dy(), box.Dx()
 	}
 	known := *o.Known
-	grouping := dataset.Grouping{File: o.Units, Column: o.UnitColumn, Folder: max(o.UnitFolder, 0), Tag: o.UnitTag, Pattern: o.UnitPattern, Array: o.UnitArray, EmptyIsOwn: o.UnitFallback != ""}
+	grouping := o.grouping()
 	known.Units = grouping
 	var images []dataset.Traits
 	known.Each = func(t dataset.Traits) {
@@ -206,7 +208,9 @@ func (d *draft) problems() (all problem.Notes) {
 		}
 		all = append(all, p)
 	}
-	if n := cmp.Or(d.cohort.Units, len(d.units)); 2*n < d.nominal || n > 2*d.nominal {
+	if d.rehearses() {
+		all = append(all, problem.Aside.Errorf("this is a rehearsal: the %s are repeated, and get the adapters and the noise of %s", terminal.Count(len(d.units), d.unitName()), terminal.Grouped(d.nominal)))
+	} else if n := cmp.Or(d.cohort.Units, len(d.units)); 2*n < d.nominal || n > 2*d.nominal {
 		all = append(all, problem.NominalIsOff.Errorf("there are %s, and %d are declared: ε still holds, but the settings and the forecast assume the declared number; give a nearer number with --nominal-size", terminal.Count(n, d.unitName()), d.nominal))
 	}
 	if d.Public && d.found.TestImages == 0 {

@@ -59,6 +59,7 @@ type Options struct {
 	UnitArray         string // data.unit_array, likewise
 	Units, UnitColumn string // data.units and data.unit_column, likewise
 	UnitFallback      string // data.unit_fallback
+	Protects          string // data.protects
 	// Channels, Window, Background and Resize declare these keys of data.transform. Those that are
 	// zero are read off the images.
 	Channels, Window, Background string
@@ -105,7 +106,9 @@ type Draft struct {
 	Hint string
 	Box  [2]int // the height and width that images fill, before they are padded
 
-	surveyed *draft // before its choices
+	surveyed   *draft // before its choices
+	adapters   string
+	noisyClass bool // the smallest class has more than little noise
 }
 
 // draft is the state of New.
@@ -127,19 +130,23 @@ type draft struct {
 	image          []int  // the config's key; nil: the base's own shape
 	thumbnail      []int  // likewise; nil: the network draws the images whole
 	// nominal is public; all settings follow from it and never from the counts.
-	nominal    int
-	transform  config.Transform
-	undecided  problem.Notes   // the settings that a few units decide
-	settings   config.RunSpec  // the sections that recommend fills in
-	tuned      *config.RunSpec // what Tune gives these sections; the config writes where settings differs
-	notes      problem.Notes   // for the owner
-	box        [2]int
-	sites      *config.Sites // nil until a joint run is settled
-	jointScore *config.Score // of a joint run whose sites share it
-	cohort     cohort.Choice // zero until chooseCohort, and without a ledger
+	nominal   int
+	transform config.Transform
+	undecided problem.Notes   // the settings that a few units decide
+	settings  config.RunSpec  // the sections that recommend fills in
+	tuned     *config.RunSpec // what Tune gives these sections; the config writes where settings differs
+	notes     problem.Notes   // for the owner
+	box       [2]int
+	// usualAdapter is that of settings before the noise has limited it, and adapters is describeAdapters' text.
+	usualAdapter config.Adapter
+	adapters     string
+	sites        *config.Sites // nil until a joint run is settled
+	jointScore   *config.Score // of a joint run whose sites share it
+	cohort       cohort.Choice // zero until chooseCohort, and without a ledger
 	// earlier is what the cohort inherits, or nil, and inheritsSize says that no flag overrules its size.
 	earlier      *config.Appearance
 	inheritsSize bool
+	noisyClass   bool // as in Draft
 }
 
 // check refuses the options that are wrong for any images.
@@ -165,6 +172,9 @@ func (o Options) check() error {
 	}
 	if !slices.Contains([]string{"", dataset.Grey, dataset.RGB}, o.Channels) {
 		return fmt.Errorf("--channels must be grey or rgb, not %q", o.Channels)
+	}
+	if o.Protects != "" && o.Protects != config.ProtectsPerson && (o.Protects != config.ProtectsImage || o.grouping() != dataset.Grouping{}) {
+		return fmt.Errorf("--protect must be person or, where no flag groups the images, image, not %q", o.Protects)
 	}
 	if !slices.Contains([]string{"", scoreOnTest, scoreOnHeldOut}, o.ScoreOn) {
 		return fmt.Errorf("--score-on must be test or held-out, not %q", o.ScoreOn)
@@ -232,6 +242,10 @@ func (d *draft) complete(ctx context.Context) (_ *Draft, err error) {
 	if d.downloadErr != nil {
 		return nil, d.downloadErr
 	}
+	if d.adapters, err = d.describeAdapters(); err != nil {
+		return nil, err
+	}
+	out.adapters, out.noisyClass = d.adapters, d.noisyClass
 	out.Content, out.Problems = d.text(), slices.Concat(d.problems(), d.notes, unlike, checked)
 	return out, nil
 }
@@ -288,6 +302,7 @@ func (d *draft) decide(ctx context.Context) error {
 	if err := d.useTestImages(); err != nil {
 		return err
 	}
+	d.usualAdapter = d.settings.Adapter
 	err := d.fitToNoise(ctx)
 	d.tuned = d.settings.Clone()
 	return err

@@ -1,8 +1,12 @@
 package draft
 
 import (
+	"fmt"
 	"math"
+	"slices"
+	"strings"
 
+	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase"
 )
@@ -43,6 +47,28 @@ func lodaAlone(s *config.RunSpec, channels int, grouped bool) {
 	setLearningRate(f, phase.TwoDigitsUp(rate*math.Sqrt(slower)))
 	s.Sample = config.Sample{Images: 10_000, Sampler: "ddpm", Steps: 12}
 	s.Evaluate.Epochs = 12
+}
+
+// rehearses reports that a few public images stand in for many private ones.
+func (d *draft) rehearses() bool {
+	return d.Public && d.Method == methodLoDA && !d.Proposal && d.nominal > 2*len(d.units)
+}
+
+// describeAdapters says what a run trains whose adapters do all the work, and else returns "".
+func (d *draft) describeAdapters() (string, error) {
+	if d.Method != methodLoDA || d.Proposal {
+		return "", nil
+	}
+	r, err := d.plan()
+	if err != nil {
+		return "", err
+	}
+	a := d.settings.Adapter
+	text := fmt.Sprintf("adapters of rank %d on the layers %s, with %s trained parameters", a.Rank, strings.Join(a.Targets, " and "), terminal.Grouped(r.Dim()))
+	if usual := d.usualAdapter; a.Rank != usual.Rank || !slices.Equal(a.Targets, usual.Targets) {
+		text += fmt.Sprintf("; the usual rank %d on %s would get too much noise at this ε", usual.Rank, strings.Join(usual.Targets, " and "))
+	}
+	return text, nil
 }
 
 // textToImage changes the settings for a base that takes prompts. channels are as in lodaAlone.

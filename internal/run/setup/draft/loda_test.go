@@ -2,10 +2,14 @@ package draft
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/run/runplan"
+	"github.com/dploda/dploda/internal/run/setup/forecast"
 )
 
 func TestLoDAAloneSuitsUnitsAndHours(t *testing.T) {
@@ -25,6 +29,11 @@ func TestLoDAAloneSuitsUnitsAndHours(t *testing.T) {
 		d, err := New(t.Context(), twoClasses(t), o)
 		must(t, err)
 		s, f := d.Spec, d.Spec.Finetune
+		named := fmt.Sprintf("adapters of rank %d on the layers %s", c.rank, s.Adapter.Targets[0])
+		if !strings.Contains(string(d.Content), fmt.Sprintf("adapter: {rank: %d, alpha: %[1]d, targets: [", c.rank)) ||
+			!strings.Contains(string(d.Content), named) || !strings.Contains(d.Next("run.yaml", forecast.Row{}), named) {
+			t.Errorf("init or its config does not name the %s:\n%s", named, d.Content)
+		}
 		alone := s.Mixture == nil && s.Guide == nil && s.Thumbnail == nil && s.Adapter.ClassMultiplier > 1 && f.LabelDrop == 0 && f.TimeRange[1] > 0.9
 		if !alone || hub.downloads > 0 || d.Hint != "" || f.Batch != c.batch || f.Steps != c.steps || s.Adapter.Rank != c.rank || f.LearningRate != c.rate {
 			t.Errorf("%+v:\n%s", c, d.Content)
@@ -57,5 +66,27 @@ func TestOnlyAWideTextToImageBaseGetsThePublishedRecipe(t *testing.T) {
 		if got != want {
 			t.Errorf("%d channels: %s", channels, got)
 		}
+	}
+}
+
+func TestARehearsalHasTheRealRunsAdaptersAndNoise(t *testing.T) {
+	t.Parallel()
+	var plans [2]*runplan.Plan
+	for i, public := range []bool{false, true} {
+		d, err := New(t.Context(), twoClasses(t), Options{Method: methodLoDA, Public: public, Nominal: 2000, Epsilon: 10, SkipChecks: "nominal_size"})
+		must(t, err)
+		plans[i], err = runplan.Resolve(d.Spec)
+		must(t, err)
+		if d.Spec.Data.Repeat != public {
+			t.Errorf("public: %v\n%s", public, d.Content)
+		}
+	}
+	if training, _ := plans[1].Split(nil, dataset.EachImage(7)); training.Len() != 2000 || training.Images(1999)[0] != 1999%7 {
+		t.Errorf("the rehearsal trains on %d units", training.Len())
+	}
+	planned, rehearsed := plans[0].Training(), plans[1].Training()
+	ratio := forecast.NoiseOf(rehearsed, 0).Run / forecast.NoiseOf(planned, 0).Run
+	if planned.Dim != rehearsed.Dim || ratio < 0.85 || ratio > 1.05 { // the real run holds some units out for its score
+		t.Errorf("the rehearsal has %d of %d coordinates, and %.2f times the noise", rehearsed.Dim, planned.Dim, ratio)
 	}
 }

@@ -73,6 +73,11 @@ func (d *draft) writtenSections() map[string]string {
 		unsaid[k.Path] = k.Text()
 	}
 	delete(unsaid, "sample.images")
+	if d.Method == methodLoDA { // so that another ε trains the same model
+		delete(unsaid, "adapter.rank")
+		delete(unsaid, "adapter.alpha")
+		delete(unsaid, "adapter.targets")
+	}
 	pairs := map[string][]string{}
 	if encoder := d.settings.Encoder(); encoder != "" {
 		pairs["guide"] = []string{"encoder: " + yamlQuote(encoder)}
@@ -84,6 +89,9 @@ func (d *draft) writtenSections() map[string]string {
 			pairs[section] = append(pairs[section], key+": "+k.Text())
 		}
 		sections[section] = "{" + strings.Join(pairs[section], ", ") + "}"
+	}
+	if d.adapters != "" {
+		sections["adapter"] += " # init chose " + d.adapters + "."
 	}
 	return sections
 }
@@ -152,7 +160,7 @@ func yamlNames(names []string) string {
 
 // Next says what to type after the config was written to path. row forecasts the config's own ε.
 func (d *Draft) Next(path string, row forecast.Row) string {
-	verdict := verdictOf(row)
+	verdict := d.verdictOf(row)
 	view := admission.SiteLedger(d.surveyed.State)
 	first, _ := domain.SplitCohort(d.Spec.Privacy.Domain)
 	_, registered := view.Domain(first)
@@ -163,19 +171,19 @@ func (d *Draft) Next(path string, row forecast.Row) string {
 		facts, _ := privacy.ShowDomain(view, own) // else row.Domain says why not
 		verdict += aboutLeft(facts)
 	}
-	return d.next(path, verdict, !registered, "run %s")
+	return d.next(path, row, verdict, !registered, "run %s")
 }
 
 // NextOnCluster says what to type next for a cluster with this ledger, which is nil for images declared public.
 func (d *Draft) NextOnCluster(path string, row forecast.Row, l *admission.ClusterLedger) string {
-	verdict, registered := verdictOf(row), false
+	verdict, registered := d.verdictOf(row), false
 	if l != nil {
 		p, err := l.Preview(d.Spec)
 		if registered = err == nil && p.Facts != nil; registered || err == nil && l.Err != nil {
 			verdict += "\ndata domain " + p.Name + ": " + p.Verdict + aboutLeft(p.Facts)
 		}
 	}
-	return d.next(path, verdict, !registered, "submit %s --wait")
+	return d.next(path, row, verdict, !registered, "submit %s --wait")
 }
 
 // aboutLeft returns a line on what earlier runs have left of a data domain; "" if there were none.
@@ -186,22 +194,32 @@ func aboutLeft(d *privacy.Domain) string {
 	return fmt.Sprintf("\nleft of data domain %s: %s", d.Domain, d.Left)
 }
 
-func verdictOf(row forecast.Row) string {
-	if row.Verdict == forecast.Good { // of an average class, which would flatter; Owner judges the smallest
+// verdictOf must agree with Owner, which judges the smallest class. row judges an average one.
+func (d *Draft) verdictOf(row forecast.Row) string {
+	if row.Verdict == forecast.Good && d.noisyClass {
+		return "a class of average size is large enough, but expect much noise in the smallest, as said above"
+	}
+	if row.Verdict == forecast.Good {
 		return row.Advice
 	}
 	return row.Label() + row.Advice
 }
 
-func (d *Draft) next(path, verdict string, register bool, run string) string {
+func (d *Draft) next(path string, row forecast.Row, verdict string, register bool, run string) string {
 	var b strings.Builder
 	model, images := "it fine-tunes the base model "+cmp.Or(d.BaseName, d.Spec.Base), "the synthetic images"
 	if !d.Spec.HasBase() {
 		model, images = "it trains a direct classifier", "its images"
 	}
 	fmt.Fprintf(&b, "wrote %s: %s, with settings for about %s\n", path, model, (&phase.Run{Spec: d.Spec}).Units(d.Spec.Data.NominalSize))
+	if d.adapters != "" {
+		fmt.Fprintf(&b, "it trains %s\n", d.adapters)
+	}
 	if i := d.Image; i[0] > 0 {
 		fmt.Fprintf(&b, "%s will be %s, %dx%d (height x width)\n", images, map[int]string{1: "grey", 3: "in colour"}[i[0]], i[1], i[2])
+	}
+	if !d.Spec.Data.Public {
+		fmt.Fprintln(&b, whoIsProtected(d.Spec, row))
 	}
 	fmt.Fprintf(&b, "forecast at ε %g: %s\n", d.Spec.Privacy.Epsilon, verdict)
 	if d.Hint != "" {
@@ -213,6 +231,9 @@ func (d *Draft) next(path, verdict string, register bool, run string) string {
 	}
 	quoted := terminal.Quote(path)
 	fmt.Fprintf(&b, "  dploda plan %s    # forecasts noise, time and memory, and spends nothing\n", quoted)
+	if d.Spec.Data.Repeat {
+		run += " --test-seed 1"
+	}
 	fmt.Fprintf(&b, "  dploda "+run+"\n", quoted)
 	if d.Spec.HasBase() && len(d.Spec.Data.ClassNames) > 1 && d.Spec.Data.Attributes == nil {
 		fmt.Fprintf(&b, "\n%s\n", forecast.ConsiderDirect)
