@@ -2,7 +2,7 @@
 
     pip install nvidia-cuda-nvrtc-cu12==12.9.86 nvidia-cuda-nvcc-cu12==12.9.86
     python tools/cudakernels.py [--resources]
-    python tools/cudakernels.py --only attention.cuh [--target sm_80]
+    python tools/cudakernels.py --only attention.cuh [--target sm_80] [KERNEL ...]
 
 Needs no GPU. Compiles for compute capability 7, 8 and 9, and as PTX, which the
 driver of a newer GPU compiles. It fails, and writes nothing, if the assembler
@@ -19,7 +19,7 @@ import pathlib
 import re
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 KERNELS = pathlib.Path(__file__).parent.parent / "internal/device/cuda/kernels"
@@ -35,12 +35,25 @@ PTX_VERSION = "8.6"
 # The bytes that a kernel may spill, on any target.
 SPILLS = {
     "adapter_down_3": 36,
+    "attention_queries_48_bf16": 4,
+    "attention_queries_80_bf16": 4,
     "product_tt_128x64_f32": 56,
-    "self_attention_keys_simt": 20,
     "texture_features": 40,
     "texture_filters_backward": 44,
     "texture_peaks_backward": 4,
 }
+
+# Turns every kernel into an unused function, which takes no time to compile, unless KEEP_name is defined.
+SOME_KERNELS = """#include "machine.cuh"
+#undef KERNEL
+#undef RESIDENT_KERNEL
+#define KEPT(name, Args, ...) extern "C" __global__ void __launch_bounds__(__VA_ARGS__) name(const __grid_constant__ Args a)
+#define DROPPED(name, Args, ...) __device__ inline void name(const Args &a)
+#define SECOND(first, second, ...) second
+#define CHOOSE(...) SECOND(__VA_ARGS__, DROPPED, )
+#define KERNEL(name, threads, Args) CHOOSE(KEEP_##name)(name, Args, threads)
+#define RESIDENT_KERNEL(name, threads, blocks, Args) CHOOSE(KEEP_##name)(name, Args, threads, blocks)
+"""
 
 
 class Resources(NamedTuple):
@@ -69,12 +82,14 @@ class Compiler:
         self.call(f"nvrtcGet{kind}", program, buffer)
         return buffer.raw
 
-    def compile(self, target: str, file: str = "kernels.cu") -> tuple[bytes, str]:
-        """The compiled kernels of a file and of those it includes, and the compiler's log."""
+    def compile(self, target: str, file: str = "kernels.cu", kernels: Sequence[str] = ()) -> tuple[bytes, str]:
+        """The compiled kernels of a file and of those it includes, or only the named ones, and the compiler's log."""
         headers = {name.encode(): text for name, text in self.sources.items() if name.endswith(".cuh")}
         strings = ctypes.c_char_p * len(headers)
         program = ctypes.c_void_p()
         source = f'#include "{file}"'.encode() if file.endswith(".cuh") else self.sources[file]
+        if kernels:
+            source = (SOME_KERNELS + "".join(f"#define KEEP_{name} , KEPT\n" for name in kernels)).encode() + source
         self.call("nvrtcCreateProgram", ctypes.byref(program), source, b"kernels.cu", len(headers), strings(*headers.values()), strings(*headers))
         # Products and sums are rounded each for itself. Else this compiler, and of PTX each
         # driver's, would choose which to fuse, and two GPUs of one kind could differ in bits.
@@ -137,6 +152,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--resources", action="store_true", help="print registers, spills and shared memory of each kernel")
     parser.add_argument("--only", metavar="FILE", help="check this file of kernels, and write nothing")
+    parser.add_argument("kernels", nargs="*", help="of --only; all, if none is named")
     parser.add_argument("--target", choices=TARGETS[:-1], default="sm_90a", help="of --only")
     parser.add_argument("--nvrtc", metavar="PATH", type=pathlib.Path, help="the compiler's library, if not the installed package's")
     parser.add_argument("--ptxas", metavar="PATH", type=pathlib.Path, help="the assembler, if not the installed package's")
@@ -147,7 +163,7 @@ def main() -> None:
 
     files, found = {"sources.sha256": f"{compiler.sources_hash()}\n".encode()}, []
     for target in [args.target] if args.only else TARGETS:
-        binary, log = compiler.compile(target, args.only or "kernels.cu")
+        binary, log = compiler.compile(target, args.only or "kernels.cu", args.kernels if args.only else ())
         found += [f"{target}: {fault}" for fault in faults(log)]
         if target.startswith("compute"):
             files[f"{target}.ptx.gz"] = gzip.compress(older(binary, ptxas), mtime=0)

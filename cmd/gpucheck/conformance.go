@@ -14,7 +14,7 @@ import (
 const conformanceLanes = 4
 
 func conformanceChecks(o *options) []check {
-	cases, float32s := conformance.Cases(), append(conformance.Float32Cases(), conformance.Denoising())
+	cases, float32s := append(conformance.Cases(), conformance.GPUCases()...), append(conformance.Float32Cases(), conformance.Denoising())
 	if o.small {
 		cases, float32s = cases[:12], float32s[len(float32s)-2:]
 	}

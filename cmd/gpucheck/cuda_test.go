@@ -38,8 +38,8 @@ func TestOnTheEmulation(t *testing.T) {
 	if info, err := os.Stat(program); err != nil || info.Size() > 50<<20 {
 		t.Errorf("the binary is too large to carry: %v, %v", info.Size(), err)
 	}
-	t.Run("H100", func(t *testing.T) { checkEmulated(t, program, "90", "cuda-sm90a-bf16-v2-2") })
-	t.Run("T4", func(t *testing.T) { checkEmulated(t, program, "75", "cuda-sm75-f32-simt-v2-2") })
+	t.Run("H100", func(t *testing.T) { checkEmulated(t, program, "90", "cuda-sm90a-bf16-v3-2") })
+	t.Run("T4", func(t *testing.T) { checkEmulated(t, program, "75", "cuda-sm75-f32-simt-v3-2") })
 }
 
 func checkEmulated(t *testing.T, program, capability, kind string) {
@@ -75,9 +75,9 @@ func checkEmulated(t *testing.T, program, capability, kind string) {
 	}
 }
 
-// TestWrongGroupsAreTold: a GPU whose products by groups of warps compute nothing is
+// TestWrongWarpgroupsAreTold: a GPU whose products by warpgroups compute nothing is
 // reported.
-func TestWrongGroupsAreTold(t *testing.T) {
+func TestWrongWarpgroupsAreTold(t *testing.T) {
 	o := &options{driver: emulation.Library(t), precision: cuda.BFloat16}
 	s, err := newTestbed(o)
 	if err != nil {
@@ -86,7 +86,7 @@ func TestWrongGroupsAreTold(t *testing.T) {
 	faulty, groups := *s.table, driver.Function{}
 	faulty.Function = func(m driver.Module, name string) (driver.Function, error) {
 		f, err := s.table.Function(m, name)
-		if strings.HasPrefix(name, "product_groups") {
+		if strings.HasPrefix(name, "product_warpgroups") {
 			groups = f
 		}
 		return f, err
@@ -100,7 +100,7 @@ func TestWrongGroupsAreTold(t *testing.T) {
 	planted := *s
 	planted.table = &faulty
 	_, text, err := findChecks(o)[1].run(&planted)
-	if err == nil || !strings.Contains(err.Error(), "groups of warps") {
+	if err == nil || !strings.Contains(err.Error(), "warpgroups") {
 		t.Errorf("%s: %v", text, err)
 	}
 }

@@ -47,7 +47,7 @@ func kernelChecks(o *options) []check {
 		if err != nil {
 			return nil, "", err
 		}
-		return p, fmt.Sprintf("peaks: %.0f TFLOP/s in bf16, %.0f by groups of warps, %.0f in tf32 (a third of it in f32), %.1f in f32-simt; copies %.2f TB/s", p.BF16/1e12, p.Groups/1e12, p.TF32/1e12, p.SIMT/1e12, p.Copy/1e12), nil
+		return p, fmt.Sprintf("peaks: %.0f TFLOP/s in bf16, %.0f by warpgroups, %.0f in tf32 (a third of it in f32), %.1f in f32-simt; copies %.2f TB/s", p.BF16/1e12, p.Groups/1e12, p.TF32/1e12, p.SIMT/1e12, p.Copy/1e12), nil
 	}}}
 	return append(checks, o.eachWork(func(s *testbed, n net, work string, lanes int) (any, string, error) {
 		t, err := s.opTable(n, work, lanes)

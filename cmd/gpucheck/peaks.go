@@ -13,7 +13,7 @@ import (
 // peaks are what kernels/peak.cuh reaches on this GPU, in operations and bytes a second.
 type peaks struct {
 	BF16   float64 `json:"bf16_flops"`
-	Groups float64 `json:"bf16_groups_flops,omitempty"` // of the units of groups of warps, where there are some
+	Groups float64 `json:"bf16_groups_flops,omitempty"` // of wgmma, where the GPU has it
 	TF32   float64 `json:"tf32_flops"`
 	SIMT   float64 `json:"simt_flops"` // float32 on the CUDA cores
 	Copy   float64 `json:"copy_bytes"` // read and written
@@ -43,7 +43,7 @@ func (s *testbed) measuredPeaks() (*peaks, error) {
 			}
 		}
 		if s.gpu.Major == 9 && s.gpu.Minor == 0 {
-			if p.Groups, err = b.products("peak_groups", 1024, 2*8*64*128*16, 32<<10); err != nil {
+			if p.Groups, err = b.products("peak_warpgroups", 1024, 2*8*64*128*16, 32<<10); err != nil {
 				return err
 			}
 		}

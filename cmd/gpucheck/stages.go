@@ -157,7 +157,7 @@ func findChecks(*options) []check {
 		if err != nil {
 			return nil, "", err
 		}
-		return opened{dev.Kind()}, "device " + dev.Kind(), cuda.WrongGroups(dev)
+		return opened{dev.Kind()}, "device " + dev.Kind(), cuda.WrongWarpgroups(dev)
 	}}}
 }
 

@@ -24,7 +24,7 @@ import (
 	"github.com/dploda/dploda/worker"
 )
 
-const gpuKind = "cuda-sm90-bf16-v2-256"
+const gpuKind = "cuda-sm90-bf16-v3-256"
 
 // slowBenchmark answers one example a second, whatever the machine's load.
 type slowBenchmark struct{ worker.Task }
@@ -119,7 +119,7 @@ func TestWhatAJobIsComputedOn(t *testing.T) {
 
 // TestWhereAJobGoesOn when its workers are others than before.
 func TestWhereAJobGoesOn(t *testing.T) {
-	const old, updated, otherGPU = "cpu-f32-2", "cpu-f32-3", "cuda-sm80-bf16-v2-256"
+	const old, updated, otherGPU = "cpu-f32-2", "cpu-f32-3", "cuda-sm80-bf16-v3-256"
 	now := time.Now()
 	here := func(kind string) natsfleet.Member { return natsfleet.Member{Kind: kind, Asked: now.Add(-time.Hour)} }
 	asks := func(kind string) natsfleet.Member {

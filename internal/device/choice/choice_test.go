@@ -63,10 +63,10 @@ func TestParse(t *testing.T) {
 
 func TestLanes(t *testing.T) {
 	for kind, want := range map[string]int{
-		cpu.New().Kind(): cpu.New().Lanes(), "cuda-sm90-bf16-v2-256": 256, "cuda-sm80-f32-v2-1": 1, "cuda-sm75-f32-simt-v2-64": 64,
+		cpu.New().Kind(): cpu.New().Lanes(), "cuda-sm90-bf16-v3-256": 256, "cuda-sm80-f32-v3-1": 1, "cuda-sm75-f32-simt-v3-64": 64,
 		"cpu-f32-999": cpu.New().Lanes(), "cpu-f32-0": 0, "cpu-f32-": 0, "cpu-f64-1": 0, "cpu-1": 0, "-1": 0,
 		"cpu-bf16-1": cpu.New().Lanes(), "cpu-bf16-amx-0a1b-2": cpu.New().Lanes(), "cpu-bf16": 0, "cpu-bf16-amx": 0,
-		"cuda-90": 90, "cuda": 0, "cuda-sm90-bf16-v2-0": 0, "": 0, "tpu-4": 0, "cuda-sm90-bf16-v2-9999": 0,
+		"cuda-90": 90, "cuda": 0, "cuda-sm90-bf16-v3-0": 0, "": 0, "tpu-4": 0, "cuda-sm90-bf16-v3-9999": 0,
 	} {
 		if got, err := Lanes(kind); got != want || (err != nil) != (want == 0) {
 			t.Errorf("%q: %d, %v; want %d", kind, got, err, want)

@@ -34,7 +34,7 @@ func TestAT4IsTaken(t *testing.T) {
 	t.Setenv("DPLODA_EMULATION_CAPABILITY", "75")
 	c := Choice{name: "cuda", batch: 2}
 	d, err := c.open(machineGPUs(emulation.Library(t)))
-	if err != nil || d.Kind() != "cuda-sm75-f32-simt-v2-2" || d.cards[0].UUID == "" {
+	if err != nil || d.Kind() != "cuda-sm75-f32-simt-v3-2" || d.cards[0].UUID == "" {
 		t.Errorf("%v, %v", d, err)
 	}
 }
@@ -42,7 +42,7 @@ func TestAT4IsTaken(t *testing.T) {
 // TestAFaultInTheSelfCheckLeavesTheFallback: within this process it would end every later use of the GPU.
 func TestAFaultInTheSelfCheckLeavesTheFallback(t *testing.T) {
 	c := Choice{name: "cuda", batch: 2}
-	for faulty, want := range map[string]string{"": "cuda-sm90a-bf16-v2-2", "_bf16": "cuda-sm90-f32-simt-v2-2"} {
+	for faulty, want := range map[string]string{"": "cuda-sm90a-bf16-v3-2", "_bf16": "cuda-sm90-f32-simt-v3-2"} {
 		t.Setenv("DPLODA_EMULATION_FAULTY", faulty)
 		d, err := c.open(machineGPUs(emulation.Library(t)))
 		if err != nil || d.Kind() != want || strings.Contains(d.String(), "CUDA_ERROR_LAUNCH_FAILED") != (faulty != "") {

@@ -21,8 +21,8 @@ const integers = "cpu-i16"
 // processorKind matches those of all machines and versions. Stored files may name one in bfloat16, which is no longer offered.
 var processorKind = regexp.MustCompile(`^cpu-(f32|i16|bf16(-[0-9a-z]+)*)-[1-9][0-9]*$`)
 
-// firstGPUKind matches those of the first version, whose names have none.
-var firstGPUKind = regexp.MustCompile(`^(cuda-sm\w+-(?:bf16|f32|f32-simt))-([0-9]+)$`)
+// earlierGPUKind matches those of earlier versions. The names of the first have none.
+var earlierGPUKind = regexp.MustCompile(`^(cuda-sm\w+-(?:bf16|f32|f32-simt))(?:-v2)?-([0-9]+)$`)
 
 // GPU reports whether a kind of device is a GPU's, and not a processor's.
 func GPU(kind string) bool { return strings.HasPrefix(kind, "cuda-") }
@@ -36,7 +36,7 @@ func Successor(kind string) string {
 	if slices.Contains([]string{"cpu-f32-1", "cpu-f32-2", "cpu-f32-3"}, kind) || strings.HasPrefix(kind, "cpu-bf16-") {
 		return cpu.New().Kind()
 	}
-	return firstGPUKind.ReplaceAllString(kind, "$1-v2-$2")
+	return earlierGPUKind.ReplaceAllString(kind, "$1-v3-$2")
 }
 
 // Named returns what an adapter says of the device type that trained it: a processor's, or nothing.
@@ -68,7 +68,7 @@ func Lanes(kind string) (int, error) {
 	if n, err := strconv.Atoi(kind[strings.LastIndex(kind, "-")+1:]); err == nil && GPU(kind) && n >= 1 && n <= maxBatch {
 		return n, nil
 	}
-	return 0, fmt.Errorf("%q is no device type that this version of dploda knows; it knows those of processors, such as %s, and of GPUs, such as cuda-sm90a-bf16-v2-256", kind, processor.Kind())
+	return 0, fmt.Errorf("%q is no device type that this version of dploda knows; it knows those of processors, such as %s, and of GPUs, such as cuda-sm90a-bf16-v3-256", kind, processor.Kind())
 }
 
 // allowed returns the offered processor types that the choice permits, the fastest first.

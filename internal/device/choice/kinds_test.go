@@ -52,7 +52,7 @@ func (n *notes) Note(text string) { *n = append(*n, text) }
 
 // TestWorkKeepsItsKind unless the person has chosen another one, also beside a GPU.
 func TestWorkKeepsItsKind(t *testing.T) {
-	const old, gpuKind = "cpu-f32-2", "cuda-sm90-bf16-v2-26"
+	const old, gpuKind = "cpu-f32-2", "cuda-sm90-bf16-v3-26"
 	newest := cpu.New().Kind()
 	gpu := fakeGPUs(1, func(Choice, int) (device.Device, error) { return renamed{cpu.New(), gpuKind}, nil })
 	defer Use(Process())
@@ -87,7 +87,7 @@ func (r renamed) Kind() string { return r.kind }
 
 // TestAGPUDrawsWhatFloat32Trained, as fast as it can; int16 is asked for by name.
 func TestAGPUDrawsWhatFloat32Trained(t *testing.T) {
-	const kind = "cuda-sm90-bf16-v2-26"
+	const kind = "cuda-sm90-bf16-v3-26"
 	gpu := &Device{Device: renamed{cpu.New(), kind}}
 	for named, want := range map[string]string{"": kind, "cpu-f32-4": kind, "cpu-bf16-2": kind, "cpu-i16-1": "cpu-i16-1"} {
 		if got := gpu.Drawing(named); got != want {
@@ -96,10 +96,11 @@ func TestAGPUDrawsWhatFloat32Trained(t *testing.T) {
 	}
 }
 
-// TestAGPUsFirstVersionMeansTodays: a config or a stopped run may name it.
-func TestAGPUsFirstVersionMeansTodays(t *testing.T) {
+// TestAGPUsEarlierVersionMeansTodays: a config or a stopped run may name it.
+func TestAGPUsEarlierVersionMeansTodays(t *testing.T) {
 	for named, want := range map[string]string{
-		"cuda-sm90a-bf16-256": "cuda-sm90a-bf16-v2-256", "cuda-sm75-f32-simt-2": "cuda-sm75-f32-simt-v2-2", "cuda-sm80-f32-v2-64": "cuda-sm80-f32-v2-64",
+		"cuda-sm90a-bf16-256": "cuda-sm90a-bf16-v3-256", "cuda-sm75-f32-simt-2": "cuda-sm75-f32-simt-v3-2", "cuda-sm80-f32-v3-64": "cuda-sm80-f32-v3-64",
+		"cuda-sm90a-bf16-v2-256": "cuda-sm90a-bf16-v3-256", "cuda-sm75-f32-simt-v2-2": "cuda-sm75-f32-simt-v3-2",
 	} {
 		if got := Successor(named); got != want {
 			t.Errorf("%s means %s, want %s", named, got, want)

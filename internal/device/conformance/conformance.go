@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
@@ -68,7 +69,11 @@ func Run(t *testing.T, dev device.Device) { RunWithin(t, dev, Float32) }
 // RunWithin checks a device, and that its kind keeps its bits. All promises but those of accuracy are the same.
 func RunWithin(t *testing.T, dev device.Device, within Tolerances) {
 	t.Logf("device %s, %d lanes", dev.Kind(), dev.Lanes())
-	for _, c := range Cases() {
+	cases := Cases()
+	if strings.HasPrefix(dev.Kind(), "cuda-") {
+		cases = append(cases, GPUCases()...)
+	}
+	for _, c := range cases {
 		t.Run(c.Name, func(t *testing.T) { pinned(t, dev.Kind(), c.Name, func(t T) { Check(t, dev, c, within) }) })
 	}
 	for _, c := range Float32Cases() {

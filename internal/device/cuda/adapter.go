@@ -73,7 +73,7 @@ func (c *compiler) downGradient(o *downGradient) step {
 	return func(s *stream) {
 		args := p.args
 		args.wide, args.narrow, args.weights = x.source(s, false), dh.source(s, o.Conv.Stride == 2), g.of(s)
-		launch(s, fmt.Sprintf("adapter_down_%d", o.Kernel[0]), [3]int{p.blocks, c.pass, 1}, p.shared, args)
+		launch(s, fmt.Sprintf("adapter_down_%d", o.Kernel[0]), [3]int{chunks(dh.C), p.blocks, c.pass}, p.shared, args)
 		g.finish(s)
 	}
 }
@@ -88,7 +88,7 @@ func (c *compiler) upGradient(o *upGradient) step {
 		if o.H != device.NoValue {
 			args.h = c.layout(o.H).source(s, false)
 		}
-		launch(s, "adapter_up", [3]int{1, c.pass, 1}, p.shared, args)
+		launch(s, "adapter_up", [3]int{chunks(narrow.C), 1, c.pass}, p.shared, args)
 		g.finish(s)
 	}
 }

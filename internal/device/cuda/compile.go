@@ -45,29 +45,32 @@ func (c *compiler) compile() error {
 	return nil
 }
 
-// place lays out the arena by the values' lifetimes.
+// place lays out the arena by the values' lifetimes. A whole lives as long as any view of it.
 func (c *compiler) place(formats []format) {
-	heads := map[device.Value]int{} // of the probabilities of attention
-	for _, op := range c.list.Ops {
-		switch o := op.(type) {
-		case *device.Attention:
-			heads[o.P] = o.Heads
-		case *device.AttentionBackward:
-			heads[o.P], heads[o.DP] = o.Heads, o.Heads
-		}
-	}
-	sizes := make([]int, len(c.list.Shapes))
+	sizes, spans := make([]int, len(c.list.Shapes)), c.list.Spans()
 	for v, s := range c.list.Shapes {
-		l := &layout{Shape: s, format: formats[v], rows: s.H * s.W, stride: 8 * octets(s.C)}
-		if n := heads[device.Value(v)]; n > 0 {
-			l.rows, l.stride = n*s.H, 8*octets(s.W)
-		}
+		l := &layout{Shape: s, format: formats[v], rows: s.H * s.W, stride: 8 * chunks(s.C)}
 		c.layouts = append(c.layouts, l)
 		sizes[v] = int(l.size(c.pass))
 	}
-	buffers, total := device.PlaceBuffers(c.list.Spans(), sizes)
+	var all []view
+	for _, op := range c.list.Ops {
+		if o, ok := op.(views); ok {
+			all = append(all, o.all...)
+		}
+	}
+	for _, v := range all {
+		part, whole := spans[v.value], spans[v.whole]
+		spans[v.whole] = device.Span{First: min(part.First, whole.First), Last: max(part.Last, whole.Last)}
+		spans[v.value] = device.Span{Last: -1}
+	}
+	buffers, total := device.PlaceBuffers(spans, sizes)
 	for v, b := range buffers {
 		c.layouts[v].offset = int64(b.Offset)
+	}
+	for _, v := range all {
+		part, whole := c.layouts[v.value], c.layouts[v.whole]
+		part.offset, part.stride = whole.offset+int64(v.channel)*whole.format.size(), whole.stride
 	}
 	c.arena = int64(total)
 }
@@ -94,7 +97,7 @@ func (c *compiler) step(op device.Op) step {
 		return s
 	}
 	switch o := op.(type) {
-	case absorbed:
+	case absorbed, views:
 		return func(*stream) {}
 	case *fusedConvolution:
 		return c.fusedConvolution(o)
@@ -108,10 +111,10 @@ func (c *compiler) step(op device.Op) step {
 		return c.convolutionData(o)
 	case *device.ConvolutionWeights:
 		return c.convolutionWeights(o)
-	case *device.Attention:
-		return c.attention(o)
-	case *device.AttentionBackward:
-		return c.attentionBackward(o)
+	case *attention:
+		return o.forward
+	case *attentionBackward:
+		return o.backward
 	case *device.GroupNorm:
 		return c.groupNorm(o)
 	case *device.GroupNormBackward:

@@ -24,7 +24,7 @@ var countedCards = []driver.GPU{
 
 // counts are those of one pass in bfloat16. The bytes are of one image: each op's inputs and outputs once, without
 // weights and whatever the caches hold. Neither is a speed.
-type counts struct{ launches, bytes float64 }
+type counts struct{ launches, bytes, copies float64 }
 
 func count(tb testing.TB, card driver.GPU, l *device.OpList) (c counts) {
 	tb.Helper()
@@ -50,6 +50,10 @@ func count(tb testing.TB, card driver.GPU, l *device.OpList) (c counts) {
 	}
 	s.launchAll(func(int) {})
 	for _, op := range s.plan.list.Ops {
+		switch op.(type) {
+		case *device.Concat, *device.SliceChannels:
+			c.copies++
+		}
 		values := slices.Concat(op.Reads(), op.Writes())
 		if fields := reflect.Indirect(reflect.ValueOf(op)); fields.FieldByName("Accumulate").IsValid() && fields.FieldByName("Accumulate").Bool() {
 			values = append(values, op.Writes()...) // it reads what it adds to
@@ -57,7 +61,7 @@ func count(tb testing.TB, card driver.GPU, l *device.OpList) (c counts) {
 		for _, v := range values {
 			if v != device.NoValue {
 				x := s.plan.layout(v)
-				c.bytes += float64(int64(x.rows*8*octets(x.C)) * x.format.size())
+				c.bytes += float64(int64(x.rows*8*chunks(x.C)) * x.format.size())
 			}
 		}
 	}
@@ -69,7 +73,7 @@ type countedWork struct {
 	list *device.OpList
 }
 
-// countedWorks are passes of private steps. The last is Stable Diffusion 1.5 at 512 pixels.
+// countedWorks are passes of private steps.
 func countedWorks(tb testing.TB) (works []countedWork) {
 	add := func(name string, c denoiser.Config, spec adapter.Spec) {
 		l, err := task.TrainList(c, spec, device.PerExample)
@@ -106,6 +110,23 @@ func countedWorks(tb testing.TB) (works []countedWork) {
 	add("sd15-at-256", sd.Resized(32, 32), lora)
 	add("sd15-at-512", sd.Resized(64, 64), lora)
 	return works
+}
+
+// TestCounts holds what fusion is for: no scores and no copies in memory, on every card with tensor cores.
+func TestCounts(t *testing.T) {
+	works := countedWorks(t)
+	for _, w := range works {
+		if !slices.Contains([]string{"cifar-rank32", "sd15-at-512-rank4"}, w.name) {
+			continue
+		}
+		h200, rtx := count(t, countedCards[0], w.list), count(t, countedCards[2], w.list)
+		if rtx.launches > 1.1*h200.launches || rtx.bytes > 1.1*h200.bytes || rtx.bytes > 5e9 || rtx.copies+h200.copies > 0 {
+			t.Errorf("%s: %+v on the card with the least shared memory, and %+v on an H200", w.name, rtx, h200)
+		}
+		if w.name == "cifar-rank32" && rtx.launches > count(t, countedCards[0], works[0].list).launches {
+			t.Errorf("rank 32 takes %g launches, which is more than rank 8", rtx.launches)
+		}
+	}
 }
 
 // BenchmarkCounts needs no GPU, and takes no time of one: go test -run '^$' -bench Counts -benchtime 1x.

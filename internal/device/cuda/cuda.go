@@ -2,8 +2,8 @@
 // the kernels are the project's own and lie in the binary, see package kernels.
 //
 // A stream holds a micro-batch in the GPU's memory, one example after another, and
-// runs the list as one CUDA graph, in several passes if memory is short. Matrix products run on the matrix
-// units ([Precision]), everything else in float32. No kernel adds floating-point
+// runs the list as one CUDA graph, in several passes if memory is short. Matrix products run on the tensor
+// cores ([Precision]), everything else in float32. No kernel adds floating-point
 // numbers in an order that depends on time, so a kind of device gives the same
 // bits on every run.
 package cuda
@@ -29,7 +29,7 @@ const (
 	// which takes three products in place of one and is exact to float32's own
 	// rounding.
 	Float32 Precision = "f32"
-	// SIMT stores and multiplies in float32 on the CUDA cores, without matrix units. It is
+	// SIMT stores and multiplies in float32 on the CUDA cores, without tensor cores. It is
 	// the only precision of GPUs before capability 8.0.
 	SIMT Precision = "f32-simt"
 )
@@ -55,15 +55,15 @@ type Options struct {
 // gpu is a device.Device.
 type gpu struct {
 	Options
-	driver  *driver.Table
-	about   driver.GPU
-	context driver.Context
-	module  driver.Module
-	batch   int   // lanes of a stream: those of the Options, unless Fit gave fewer
-	groups  bool  // wide products run by groups of warps
-	wrong   error // why not, where the GPU has them
-	busy    *busyClock
-	kernels *sync.Map // of kernel, by name
+	driver     *driver.Table
+	about      driver.GPU
+	context    driver.Context
+	module     driver.Module
+	batch      int   // lanes of a stream: those of the Options, unless Fit gave fewer
+	warpgroups bool  // wide products run by wgmma
+	wrong      error // why not, where the GPU has them
+	busy       *busyClock
+	kernels    *sync.Map // of kernel, by name
 }
 
 // New opens a GPU. It stays open until the process ends.
@@ -101,7 +101,7 @@ func New(t *driver.Table, o Options) (device.Device, error) {
 	}); err != nil {
 		return nil, err
 	}
-	return d, d.tryGroups()
+	return d, d.tryWarpgroups()
 }
 
 // maxLanes is more than any GPU has room for, and within a grid's second and third
@@ -114,11 +114,11 @@ func (d *gpu) Kind() string {
 	if d.about.Simulated {
 		return fmt.Sprintf("cuda-simulated-%s-%d", d.Precision, d.Options.Lanes)
 	}
-	units := ""
-	if d.groups {
-		units = "a" // as NVIDIA's compilers call it
+	features := ""
+	if d.warpgroups {
+		features = "a" // as NVIDIA's compilers call it
 	}
-	return fmt.Sprintf("cuda-sm%d%d%s-%s-v2-%d", d.about.Major, d.about.Minor, units, d.Precision, d.Options.Lanes)
+	return fmt.Sprintf("cuda-sm%d%d%s-%s-v3-%d", d.about.Major, d.about.Minor, features, d.Precision, d.Options.Lanes)
 }
 
 func (d *gpu) Lanes() int { return d.batch }

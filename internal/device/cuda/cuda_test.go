@@ -40,7 +40,7 @@ func TestASamplersStepsAreResident(t *testing.T) {
 	conformance.Denoising().Check(t, emulated(t, Options{Precision: BFloat16, Lanes: 4}), conformance.BFloat16)
 }
 
-// TestLongSums: each product of the matrix units is rounded towards 0, which must not add up.
+// TestLongSums: each product of the tensor cores is rounded towards 0, which must not add up.
 func TestLongSums(t *testing.T) {
 	const n, out = 1 << 14, 16
 	b := device.NewBuilder()

@@ -6,29 +6,30 @@ import (
 
 // The structs of this file are those of kernels/pointwise.cuh, field by field.
 
-// octetsArgs is a result that a kernel makes octet by octet.
-type octetsArgs struct {
+// chunksArgs is a result that a kernel makes chunk by chunk.
+type chunksArgs struct {
 	value             tensor
+	chunks            divider
 	count, accumulate int32
+	_                 int32
 }
 
-// octetsOf is the result l in a stream.
-func octetsOf(l *layout, s *stream, accumulate bool) octetsArgs {
-	return octetsArgs{l.of(s), int32(s.plan.pass * l.rows * l.stride / 8), flag(accumulate)}
+// chunksOf is the result l in a stream.
+func chunksOf(l *layout, s *stream, accumulate bool) chunksArgs {
+	return chunksArgs{l.of(s), by(chunks(l.C)), int32(s.plan.pass * l.rows * chunks(l.C)), flag(accumulate), 0}
 }
 
-// launchOctets starts a kernel with a thread for each octet of its result, as far as
+// launchChunks starts a kernel with a thread for each chunk of its result, as far as
 // there are that many threads.
-func launchOctets[A any](s *stream, kernel string, y octetsArgs, args A) {
+func launchChunks[A any](s *stream, kernel string, y chunksArgs, args A) {
 	launch(s, kernel, blocks(int(y.count)), 0, args)
 }
 
 type pointwiseArgs struct {
-	y               octetsArgs
-	x, z            tensor
-	octets, example divider
-	factor          float32
-	_               int32
+	y      chunksArgs
+	x, z   tensor
+	pixels divider
+	factor float32
 }
 
 // pointwise is y (+)= f(x, z) with a factor; kernels that take fewer operands do not
@@ -36,14 +37,14 @@ type pointwiseArgs struct {
 func (c *compiler) pointwise(kernel string, y, x, z device.Value, factor float32, accumulate bool) step {
 	to := c.layout(y)
 	return func(s *stream) {
-		args := pointwiseArgs{y: octetsOf(to, s, accumulate), octets: by(to.stride / 8), example: by(to.rows * to.stride / 8), factor: factor}
+		args := pointwiseArgs{y: chunksOf(to, s, accumulate), pixels: by(to.rows), factor: factor}
 		if x != device.NoValue {
 			args.x = c.layout(x).of(s)
 		}
 		if z != device.NoValue {
 			args.z = c.layout(z).of(s)
 		}
-		launchOctets(s, kernel, args.y, args)
+		launchChunks(s, kernel, args.y, args)
 	}
 }
 
@@ -100,13 +101,11 @@ func (c *compiler) join(y, x, z device.Value, split int, accumulate bool) step {
 	to, first, second := c.layout(y), c.layout(x), c.layout(z)
 	return func(s *stream) {
 		args := struct {
-			y               octetsArgs
+			y               chunksArgs
 			x, z            tensor
-			octets          divider
 			channels, split int32
-			_               int32
-		}{octetsOf(to, s, accumulate), first.of(s), second.of(s), by(to.stride / 8), int32(to.C), int32(split), 0}
-		launchOctets(s, "join", args.y, args)
+		}{chunksOf(to, s, accumulate), first.of(s), second.of(s), int32(to.C), int32(split)}
+		launchChunks(s, "join", args.y, args)
 	}
 }
 
@@ -123,24 +122,23 @@ func (c *compiler) resize(kernel string, y, x, z device.Value, accumulate bool) 
 	to, first, second := c.layout(y), c.layout(x), c.layout(z)
 	return func(s *stream) {
 		args := struct {
-			y                     octetsArgs
-			x, z                  plane
-			octets, width, height divider
-			_                     int32
-		}{octetsOf(to, s, accumulate), first.plane(s), second.plane(s), by(to.stride / 8), by(to.W), by(to.H), 0}
-		launchOctets(s, kernel, args.y, args)
+			y             chunksArgs
+			x, z          plane
+			width, height divider
+		}{chunksOf(to, s, accumulate), first.plane(s), second.plane(s), by(to.W), by(to.H)}
+		launchChunks(s, kernel, args.y, args)
 	}
 }
 
 // sumPixels adds to, or sets, the sums over the pixels of each lane's channels.
 func (s *stream) sumPixels(x *layout, to parts) {
-	const few = 8 // octets of a block: a line of the cache
-	all := octets(x.C)
+	const few = 8 // chunks of a block: a line of the cache
+	all := chunks(x.C)
 	n := min(all, few)
 	launch(s, "sum_pixels", [3]int{(all + n - 1) / n, s.plan.pass, 1}, sharesBytes, struct {
 		x                        tensor
 		to                       parts
-		pixels, channels, octets int32
+		pixels, channels, chunks int32
 		_                        int32
 	}{x.of(s), to, int32(x.rows), int32(x.C), int32(n), 0})
 }

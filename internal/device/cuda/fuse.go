@@ -7,7 +7,7 @@ import (
 )
 
 // A GPU's time goes into moving values through its memory, so several ops of a list become one kernel where
-// they can. What is fused follows from the list alone, never from the number of lanes.
+// they can. What is fused follows from the list and the device type, never from the number of lanes.
 
 // absorbed stands where an op was that another now computes, so that all ops keep their positions.
 type absorbed struct{}
@@ -19,7 +19,7 @@ func (absorbed) Writes() []device.Value { return nil }
 // fused op's largest product. It returns -1 for an op that takes no time.
 func origin(l *device.OpList, i int) int {
 	switch o := l.Ops[i].(type) {
-	case absorbed:
+	case absorbed, views:
 		return -1
 	case *fusedConvolution:
 		return o.origin
@@ -30,21 +30,22 @@ func origin(l *device.OpList, i int) int {
 }
 
 type fuser struct {
+	gpu     *gpu
 	ops     []device.Op
 	shapes  []device.Shape
 	formats []format
 	spans   []device.Span // in the list as it came
 }
 
-// fuse returns the list with the ops of convolution.go and adapter.go in it.
+// fuse returns the list with the ops of convolution.go, adapter.go and views.go in it.
 func (d *gpu) fuse(l *device.OpList, formats []format) *device.OpList {
-	f := &fuser{slices.Clone(l.Ops), l.Shapes, formats, l.Spans()}
+	f := &fuser{d, slices.Clone(l.Ops), l.Shapes, formats, l.Spans()}
 	for i := range f.ops {
 		if o, ok := f.ops[i].(*device.ConvolutionWeights); ok && !f.upGradient(i, o) {
 			f.downGradient(i, o)
 		}
 	}
-	for i := 0; d.groups && i < len(f.ops); i++ {
+	for i := 0; i < len(f.ops); i++ {
 		switch o := f.ops[i].(type) {
 		case *device.Convolution:
 			f.forward(i, o)
@@ -58,6 +59,7 @@ func (d *gpu) fuse(l *device.OpList, formats []format) *device.OpList {
 	}
 	fused := *l
 	fused.Ops = f.ops
+	makeViews(&fused, formats)
 	return &fused
 }
 
@@ -98,10 +100,6 @@ func (f *fuser) commutes(op device.Op, first, last int) bool {
 
 func onePixel(kernel [2]int, c device.Conv) bool { return kernel == [2]int{1, 1} && c == device.Pad(0) }
 
-func (f *fuser) fits(o *fusedConvolution) bool {
-	return planConvolution(o, f.shapes).shared() <= hopperShared
-}
-
 // accumulated is the residual of an op that adds to y, or does not.
 func accumulated(y device.Value, accumulate bool) device.Value {
 	if accumulate {
@@ -119,7 +117,7 @@ func (f *fuser) forward(i int, o *device.Convolution) {
 		Bias: o.Bias, Vector: device.NoValue, Residual: accumulated(o.Y, o.Accumulate), origin: i,
 	}
 	branch, last := f.adapterBranch(i, o)
-	if fused.Adapter = branch; f.fits(fused) {
+	if fused.Adapter = branch; f.gpu.planConvolution(fused, f.shapes) {
 		f.replace(i, last, fused)
 	}
 }
@@ -128,10 +126,10 @@ func (f *fuser) forward(i int, o *device.Convolution) {
 func (f *fuser) adapterBranch(i int, o *device.Convolution) (*adapterBranch, int) {
 	down := opAt[device.Convolution](f, i+1)
 	if down == nil || down.X != o.X || down.Conv != o.Conv || down.Kernel != o.Kernel || down.Bias != device.NoParam || down.Accumulate ||
-		f.shapes[down.Y].C > adapterColumns {
+		f.shapes[down.Y].C > maxRank {
 		return nil, i
 	}
-	a, last, activated := &adapterBranch{Down: down.W, H: down.Y, Scale: 1}, i+2, down.Y
+	a, last, activated := &adapterBranch{Down: down.W, H: down.Y, Rank: f.shapes[down.Y].C, Scale: 1}, i+2, down.Y
 	if silu := opAt[device.SiLU](f, last); silu != nil && silu.X == activated {
 		a.SiLU, activated, last = true, silu.Y, last+1
 	}
@@ -166,7 +164,7 @@ func (f *fuser) backward(i int, o *device.ConvolutionData) {
 		}
 		fused.Terms = append(slices.Clip(fused.Terms), term{next.DY, next.W, outputs(next.Kernel, next.Conv)})
 		fused.origin = last // an adapter's term comes before its frozen layer's
-		if !f.fits(&fused) {
+		if !f.gpu.planConvolution(&fused, f.shapes) {
 			return
 		}
 		f.replace(i, last, new(fused))
@@ -209,7 +207,7 @@ func (f *fuser) addResidual(i int, add *device.Add) {
 
 // isAdapterGradient reports whether kernels/adapter.cuh can compute o, which has this narrow side.
 func (f *fuser) isAdapterGradient(o *device.ConvolutionWeights, narrow device.Value) bool {
-	return o.W != device.NoParam && o.Bias == device.NoParam && f.narrow(o.X, o.DY) && f.shapes[narrow].C <= adapterColumns
+	return o.W != device.NoParam && o.Bias == device.NoParam && f.narrow(o.X, o.DY) && f.shapes[narrow].C <= maxRank
 }
 
 func (f *fuser) downGradient(i int, o *device.ConvolutionWeights) {

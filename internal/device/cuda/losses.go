@@ -49,9 +49,9 @@ func (c *compiler) embeddingSummed(o *device.EmbeddingBackward) step {
 	return func(s *stream) {
 		args := c.embeddingArgs(s, dy, o.Table, o.Row)
 		if c.pass < c.batch {
-			kept := pointwiseArgs{y: octetsOf(dy, s, false), x: dy.of(s), factor: 1}
+			kept := pointwiseArgs{y: chunksOf(dy, s, false), x: dy.of(s), factor: 1}
 			kept.y.value.data = s.scratch + collected + driver.Address(int64(s.first)*dy.lane()*dy.format.size())
-			launchOctets(s, "scale", kept.y, kept)
+			launchChunks(s, "scale", kept.y, kept)
 			args.y.data = s.scratch + collected
 		}
 		if s.lastPass() {
@@ -62,10 +62,10 @@ func (c *compiler) embeddingSummed(o *device.EmbeddingBackward) step {
 }
 
 type squaredErrorArgs struct {
-	y                  octetsArgs
+	y                  chunksArgs
 	x, z, weight, loss tensor
 	example            divider
-	octets, channels   int32
+	chunks, channels   int32
 	count              float32
 }
 
@@ -74,7 +74,7 @@ func (c *compiler) squaredErrorArgs(s *stream, x, z, weight, loss device.Value) 
 	l := c.layout(x)
 	return squaredErrorArgs{
 		x: l.of(s), z: c.layout(z).of(s), weight: c.layout(weight).of(s), loss: c.layout(loss).of(s),
-		example: by(l.rows * l.stride / 8), octets: int32(l.stride / 8), channels: int32(l.C), count: float32(l.Len()),
+		example: by(l.rows * l.stride / 8), chunks: int32(l.stride / 8), channels: int32(l.C), count: float32(l.Len()),
 	}
 }
 
@@ -87,8 +87,8 @@ func (c *compiler) squaredError(o *device.SquaredError) step {
 func (c *compiler) squaredErrorBackward(o *device.SquaredErrorBackward) step {
 	return func(s *stream) {
 		args := c.squaredErrorArgs(s, o.X, o.Y, o.Weight, o.DLoss)
-		args.y = octetsOf(c.layout(o.DX), s, o.Accumulate)
-		launchOctets(s, "squared_error_backward", args.y, args)
+		args.y = chunksOf(c.layout(o.DX), s, o.Accumulate)
+		launchChunks(s, "squared_error_backward", args.y, args)
 	}
 }
 

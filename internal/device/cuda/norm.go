@@ -13,7 +13,7 @@ type norm struct {
 	x, stats    *layout
 	gamma, beta device.ParamID
 	groups      int
-	octets      int // of channels that a block does
+	chunks      int // of channels that a block does
 	shared      int // bytes
 	eps         float32
 	silu        bool
@@ -25,7 +25,7 @@ type norm struct {
 func (c *compiler) norm(kernel string, x, stats device.Value, gamma, beta device.ParamID, groups int, eps float32, silu bool, images int) *norm {
 	const (
 		threads = 256
-		widest  = threads / 2 // octets: the sums of channels and of their groups share a room
+		widest  = threads / 2 // chunks: the sums of channels and of their groups share a room
 	)
 	most := 64 << 10 // bytes: three blocks run on a multiprocessor of an H100
 	if c.gpu.Precision == SIMT {
@@ -33,7 +33,7 @@ func (c *compiler) norm(kernel string, x, stats device.Value, gamma, beta device
 	}
 	n := &norm{x: c.layout(x), stats: c.layout(stats), gamma: gamma, beta: beta, groups: groups, eps: eps, silu: silu}
 	n.kernel = fmt.Sprintf("%s_%s", kernel, n.x.format)
-	all, least := octets(n.x.C), 1 // least holds whole groups
+	all, least := chunks(n.x.C), 1 // least holds whole groups
 	for n.x.C%8 == 0 && 8*least%(n.x.C/groups) != 0 {
 		least++
 	}
@@ -43,12 +43,12 @@ func (c *compiler) norm(kernel string, x, stats device.Value, gamma, beta device
 	if least > widest {
 		return nil
 	}
-	n.octets, n.shared = least, sharesBytes
+	n.chunks, n.shared = least, sharesBytes
 	for wide := min(all, widest); wide >= least; wide-- {
 		rows := threads / wide
 		kept := images * (n.x.rows + rows - 1) / rows * threads * 8 * int(n.x.format.size())
 		if all%wide == 0 && wide%least == 0 && kept <= most {
-			n.kernel, n.octets, n.shared = n.kernel+"_kept", wide, sharesBytes+kept
+			n.kernel, n.chunks, n.shared = n.kernel+"_kept", wide, sharesBytes+kept
 			break
 		}
 	}
@@ -57,18 +57,18 @@ func (c *compiler) norm(kernel string, x, stats device.Value, gamma, beta device
 
 // launch starts the kernel: y is the result, or its gradient.
 func (n *norm) launch(s *stream, y, dx tensor, dgamma, dbeta parts, accumulate bool) {
-	launch(s, n.kernel, [3]int{octets(n.x.C) / n.octets, s.plan.pass, 1}, n.shared, struct { // kernels' Norm
+	launch(s, n.kernel, [3]int{chunks(n.x.C) / n.chunks, s.plan.pass, 1}, n.shared, struct { // kernels' Norm
 		x, y, dx, stats         tensor
 		gamma, beta             driver.Address
 		dgamma, dbeta           parts
 		pixels, channels, width int32
-		octets                  int32
+		chunks                  int32
 		eps                     float32
 		silu, accumulate        int32
 		_                       int32
 	}{
 		n.x.of(s), y, dx, n.stats.of(s), s.raw(n.gamma), s.raw(n.beta), dgamma, dbeta,
-		int32(n.x.rows), int32(n.x.C), int32(n.x.C / n.groups), int32(n.octets), n.eps, flag(n.silu), flag(accumulate), 0,
+		int32(n.x.rows), int32(n.x.C), int32(n.x.C / n.groups), int32(n.chunks), n.eps, flag(n.silu), flag(accumulate), 0,
 	})
 }
 

@@ -26,8 +26,8 @@ func normsOfImages(t *testing.T, gpu device.Device) {
 		groups int
 	}{
 		{device.Shape{C: 64, H: 32, W: 32}, 16},
-		{device.Shape{C: 48, H: 20, W: 20}, 4}, // groups of an octet and a half
-		{device.Shape{C: 264, H: 3, W: 2}, 1},  // a thread for 33 octets
+		{device.Shape{C: 48, H: 20, W: 20}, 4}, // groups of a chunk and a half
+		{device.Shape{C: 264, H: 3, W: 2}, 1},  // a thread for 33 chunks
 		{device.Shape{C: 24, H: 64, W: 48}, 2},
 		{device.Shape{C: 3, H: 48, W: 64}, 3},
 	} {

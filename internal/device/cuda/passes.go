@@ -18,6 +18,7 @@ const memoryShare = 3
 func (d *gpu) plans(l *device.OpList, batch int) ([]*compiler, error) {
 	var plans []*compiler
 	var refusal error
+	l = withFlashAttention(l)
 	formats := d.formats(l)
 	fused, multipliedOnly := d.fuse(l, formats), onlyMultiplied(l)
 	for pass := batch; pass > 0; pass-- {

@@ -10,7 +10,7 @@ import (
 // operand, result and productArgs are kernels' Operand, Result and Product.
 type operand struct {
 	data                                          driver.Address
-	batch, head, example                          int64
+	batch, example                                int64
 	grid, gridWidth, run, taps, kernelWidth, step divider
 	format                                        format
 	stride, height, width, channels               int32
@@ -19,13 +19,12 @@ type operand struct {
 
 type result struct {
 	data              driver.Address
-	batch, head       int64
+	batch             int64
 	bias              driver.Address
-	octets            divider
+	chunks            divider
 	format            format
 	stride, channels  int32
 	whole, accumulate int32
-	factor            float32
 }
 
 type productArgs struct {
@@ -61,18 +60,18 @@ func (w window) taps() int { return w.kernel[0] * w.kernel[1] }
 func (c *compiler) seen(x *layout, grid device.Shape, w window) operand {
 	return operand{
 		batch: 0, example: x.lane(),
-		grid: by(grid.H * grid.W), gridWidth: by(grid.W), run: by(octets(x.C)), taps: by(w.taps()), kernelWidth: by(w.kernel[1]),
+		grid: by(grid.H * grid.W), gridWidth: by(grid.W), run: by(chunks(x.C)), taps: by(w.taps()), kernelWidth: by(w.kernel[1]),
 		format: x.format, stride: int32(x.stride), height: int32(x.H), width: int32(x.W), channels: int32(x.C),
 		step: by(w.step), scale: int32(w.scale), top: int32(w.top), left: int32(w.left), sign: int32(w.sign),
 		rows: int32(c.pass * grid.H * grid.W),
 	}
 }
 
-// run is how many octets of channels a convolution reads of one tap before it goes on
+// run is how many chunks of channels a convolution reads of one tap before it goes on
 // to the next: 128 bytes of bfloat16, so that the taps read the same few lines of the
 // cache in turn, or all that there are.
 func run(channels int) int {
-	if n := octets(channels); n%8 != 0 {
+	if n := chunks(channels); n%8 != 0 {
 		return n
 	}
 	return 8
@@ -80,7 +79,7 @@ func run(channels int) int {
 
 // weightRows is the operand of a weight that pack brought into rows of (tap, channel).
 func weightRows(rows, channels, taps int, f format) operand {
-	length := taps * 8 * octets(channels)
+	length := taps * 8 * chunks(channels)
 	return operand{
 		example: int64(length), grid: by(1), gridWidth: by(1), run: by(length / 8), taps: by(1), kernelWidth: by(1), format: f,
 		stride: int32(length), height: 1, width: 1, channels: int32(length), step: by(1), scale: 1, sign: 1, rows: int32(rows),
@@ -89,7 +88,7 @@ func weightRows(rows, channels, taps int, f format) operand {
 
 // values is the result x, all lanes in a row.
 func values(x *layout, accumulate bool) result {
-	return result{octets: by(octets(x.C)), format: x.format, stride: int32(x.stride), channels: int32(x.C), whole: 1, accumulate: flag(accumulate), factor: 1}
+	return result{chunks: by(chunks(x.C)), format: x.format, stride: int32(x.stride), channels: int32(x.C), whole: 1, accumulate: flag(accumulate)}
 }
 
 // multiplied is the format in which two operands are multiplied.
@@ -102,13 +101,13 @@ func multiplied(a, b format) format {
 
 // A tile is a kernel of kernels/product.cuh: of as many rows and columns of a product.
 type tile struct {
-	kind          string // which operand is transposed, see kernels/product.cuh
+	kind          string // "nn", or "tt" if both operands are transposed
 	rows, columns int
 	threads       int
 }
 
-// crossed chooses a tile for a product over pixels, straight for any other.
-func crossed(columns int) tile {
+// tileTT chooses a tile for a product over pixels, and tileNN for any other.
+func tileTT(columns int) tile {
 	switch {
 	case columns <= 16:
 		return tile{"tt", 128, 16, 256}
@@ -118,7 +117,7 @@ func crossed(columns int) tile {
 	return tile{"tt", 128, 64, 128}
 }
 
-func straight(columns int) tile {
+func tileNN(columns int) tile {
 	switch {
 	case columns <= 16:
 		return tile{"nn", 128, 16, 256}
@@ -131,9 +130,6 @@ func straight(columns int) tile {
 // widest takes 96 KiB of shared memory, so that most GPUs run one block on a multiprocessor. It has
 // two warps for each scheduler, of which one can multiply while the other waits.
 var widest = tile{"nn", 128, 128, 256}
-
-// mixed is for a second operand that is transposed.
-var mixed = tile{"nt", 128, 64, 128}
 
 // general takes operands that the faster tiles do not.
 func (t tile) general() tile { return tile{"general_" + t.kind, 64, 32, 128} }
@@ -151,11 +147,10 @@ func (t tile) tiles(rows, columns int) (int, int) {
 	return (rows + t.rows - 1) / t.rows, (columns + t.columns - 1) / t.columns
 }
 
-// multiply puts products into the stream: so many of a batch, each with so many heads.
-func (s *stream) multiply(t tile, f format, args productArgs, batch, heads int) {
+// multiply puts products into the stream, so many of a batch.
+func (s *stream) multiply(t tile, f format, args productArgs, batch int) {
 	for _, o := range []*operand{&args.a, &args.b} {
-		// Rows begin aligned, the heads of attention may not.
-		o.direct = flag(o.format == f && o.head%(16/f.size()) == 0)
+		o.direct = flag(o.format == f)
 	}
 	simt := s.executable.Precision == SIMT
 	switch {
@@ -163,8 +158,8 @@ func (s *stream) multiply(t tile, f format, args productArgs, batch, heads int) 
 		t = t.simt()
 	case args.a.direct*args.b.direct == 0 || args.a.step.divisor > 1 || args.b.step.divisor > 1:
 		t = t.general()
-	case s.executable.groups && f == bfloat16Format && t == widest:
-		t = tile{"groups_" + t.kind, t.rows, t.columns, 256}
+	case s.executable.warpgroups && f == bfloat16Format && t == widest:
+		t = tile{"warpgroups_" + t.kind, t.rows, t.columns, 256}
 	}
 	down, across := t.tiles(int(args.rows), int(args.columns))
 	args.tiles = by(across)
@@ -174,7 +169,7 @@ func (s *stream) multiply(t tile, f format, args productArgs, batch, heads int) 
 	if simt { // one stage, and then the sums
 		shared = max(shared/stages, 4*t.rows*(t.columns+4))
 	}
-	launchBlocks(s, name, [3]int{down * across, heads, batch}, t.threads, shared, args)
+	launchBlocks(s, name, [3]int{down * across, batch, 1}, t.threads, shared, args)
 }
 
 func (c *compiler) convolution(o *device.Convolution) step {
@@ -192,18 +187,18 @@ func (c *compiler) convolve(y, x *layout, weight, bias device.ParamID, exchanged
 	f := x.format
 	args := productArgs{
 		a: c.seen(x, y.Shape, w), b: weightRows(y.C, x.C, w.taps(), f), c: values(y, add),
-		rows: int32(c.pass * y.rows), columns: int32(y.C), depth: int32(w.taps() * 8 * octets(x.C)),
+		rows: int32(c.pass * y.rows), columns: int32(y.C), depth: int32(w.taps() * 8 * chunks(x.C)),
 	}
 	args.a.run = by(run(x.C))
-	packed, t := c.packed(weight, exchanged, f), straight(y.C)
+	packed, t := c.packed(weight, exchanged, f), tileNN(y.C)
 	if y.rows == 1 { // a row for each example fills few wide tiles, which would leave most of a GPU idle
-		t = straight(1)
+		t = tileNN(1)
 	}
 	return func(s *stream) {
 		args := args
 		args.a.data, args.c.data, args.c.bias = x.of(s).data, y.of(s).data, s.raw(bias)
 		args.b.data = packed(s)
-		s.multiply(t, f, args, 1, 1)
+		s.multiply(t, f, args, 1)
 	}
 }
 
@@ -235,8 +230,8 @@ func (c *compiler) weightGradient(o *device.ConvolutionWeights) step {
 	if products(dy, x, w.taps()) < products(x, dy, w.taps()) {
 		wide, narrow, w, outputsWide = dy, x, inputs(o.Kernel, o.Conv), true
 	}
-	columns := w.taps() * 8 * octets(narrow.C)
-	t := crossed(columns)
+	columns := w.taps() * 8 * chunks(narrow.C)
+	t := tileTT(columns)
 	count := c.batch
 	if c.list.Mode == device.Summed {
 		rows, across := t.tiles(wide.C, columns)
@@ -249,7 +244,7 @@ func (c *compiler) weightGradient(o *device.ConvolutionWeights) step {
 	args := productArgs{
 		a: c.seen(wide, wide.Shape, one), b: c.seen(narrow, wide.Shape, w),
 		c: result{
-			octets: by(octets(narrow.C)), format: float32Format, stride: int32(w.taps() * narrow.C), channels: int32(narrow.C), factor: 1,
+			chunks: by(chunks(narrow.C)), format: float32Format, stride: int32(w.taps() * narrow.C), channels: int32(narrow.C),
 		},
 		rows: int32(wide.C), columns: int32(columns), depth: int32(lanes * wide.rows),
 	}
@@ -259,14 +254,14 @@ func (c *compiler) weightGradient(o *device.ConvolutionWeights) step {
 		args, to := args, g.of(s)
 		args.a.data, args.b.data = wide.of(s).data, narrow.of(s).data
 		args.c.data, args.c.batch, args.c.accumulate = to.data, to.stride, to.accumulate
-		s.multiply(t, f, args, c.pass/lanes, 1)
+		s.multiply(t, f, args, c.pass/lanes)
 		g.finish(s)
 	}
 }
 
 // products estimates the work of a lane's weight gradient, with the tiles' padding.
 func products(wide, narrow *layout, taps int) int {
-	return (wide.C + 63) / 64 * 64 * taps * octets(narrow.C) * wide.rows
+	return (wide.C + 63) / 64 * 64 * taps * chunks(narrow.C) * wide.rows
 }
 
 // parted is the number of parts, a divisor of lanes, that gives a GPU enough blocks.

@@ -187,7 +187,7 @@ type transferArgs struct {
 
 func (s *stream) transferArgs(v slot, flat driver.Address) ([3]int, transferArgs) {
 	l, n := s.plan.layouts[v.value], s.plan.pass
-	return blocks(n * l.rows * octets(l.C)), transferArgs{l.of(s), flat + driver.Address(v.offset+4*s.first*v.size), 0, int32(n), int32(l.C), int32(l.H * l.W), 0}
+	return blocks(n * l.rows * chunks(l.C)), transferArgs{l.of(s), flat + driver.Address(v.offset+4*s.first*v.size), 0, int32(n), int32(l.C), int32(l.H * l.W), 0}
 }
 
 func (s *stream) load() {

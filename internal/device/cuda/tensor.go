@@ -39,12 +39,11 @@ func (f format) String() string {
 	return string(Float32)
 }
 
-// octets is the number of pieces of 8 channels that hold c.
-func octets(c int) int { return (c + 7) / 8 }
+// chunks counts those that hold c channels. A chunk is 8 of them: 16 bytes in bfloat16.
+func chunks(c int) int { return (c + 7) / 8 }
 
 // layout is a value's place in the arena: rows of channels, one for each pixel of
-// each lane. Attention's probabilities have a row for each lane, head and query, of
-// the keys.
+// each lane.
 type layout struct {
 	device.Shape
 	format format

@@ -1,9 +1,6 @@
 package cuda
 
 import (
-	"math"
-	"strings"
-
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cuda/driver"
 )
@@ -21,7 +18,7 @@ func sequences(l *device.OpList) map[device.Value]bool {
 		switch o := op.(type) {
 		case *device.Dense:
 			mark(found, o.X, o.Y)
-		case *device.Patches, *device.PatchesBackward, *device.LayerNorm, *device.LayerNormBackward, *device.SelfAttention, *device.SelfAttentionBackward,
+		case *device.Patches, *device.PatchesBackward, *device.LayerNorm, *device.LayerNormBackward, *attention, *attentionBackward,
 			*device.MixTokens, *device.GELU, *device.GELUBackward, *device.SiLU, *device.SiLUBackward, *device.Multiply, *device.Add, *device.Scale:
 		default:
 			mark(vectors, append(op.Reads(), op.Writes()...)...)
@@ -49,10 +46,12 @@ func sensitive(l *device.OpList) map[device.Value]bool {
 	return found
 }
 
-// tokens is a sequence as an image with a pixel for each.
+// tokens is a sequence as an image with a pixel for each of its n tokens. An image of n pixels stays as it is.
 func (c *compiler) tokens(v device.Value, n int) *layout {
 	l := *c.layout(v)
-	l.Shape, l.rows, l.stride = device.Shape{C: l.C / n, H: 1, W: n}, n, l.C/n
+	if l.rows != n {
+		l.Shape, l.rows, l.stride = device.Shape{C: l.C / n, H: 1, W: n}, n, l.C/n
+	}
 	return &l
 }
 
@@ -66,19 +65,15 @@ func (c *compiler) tokenStep(op device.Op) step {
 	case *device.Dense:
 		return c.dense(o)
 	case *device.LayerNorm:
-		return c.layerNorm("layer_norm", o.X, o.Y, o.Y, o.Stats, o.Tokens, o.Eps, false)
+		return c.layerNorm("layer_norm", layerNorm{o.X, o.Y, o.Y, o.Stats, device.NoParam, device.NoParam, o.Tokens, o.Eps, false})
 	case *device.LayerNormBackward:
-		return c.layerNorm("layer_norm_backward", o.X, o.DY, o.DX, o.Stats, o.Tokens, 0, o.Accumulate)
+		return c.layerNorm("layer_norm_backward", layerNorm{o.X, o.DY, o.DX, o.Stats, device.NoParam, device.NoParam, o.Tokens, 0, o.Accumulate})
 	case *device.GELU:
 		return c.pointwise("gelu", o.Y, o.X, device.NoValue, 0, false)
 	case *device.GELUBackward:
 		return c.pointwise("gelu_backward", o.DX, o.DY, o.X, 0, false)
 	case *device.Multiply:
 		return c.pointwise("product_of_two", o.Z, o.X, o.Y, 0, false)
-	case *device.SelfAttention:
-		return c.selfAttention(o)
-	case *device.SelfAttentionBackward:
-		return c.selfAttentionBackward(o)
 	case *device.MixTokens:
 		return c.mixTokens(o)
 	}
@@ -108,80 +103,45 @@ func (c *compiler) dense(o *device.Dense) step {
 	}
 }
 
-func (c *compiler) layerNorm(kernel string, x, y, dx, stats device.Value, tokens int, eps float32, accumulate bool) step {
-	const warps = 8 // of a block
-	rows := c.pass * tokens
+// layerNorm is that of a sequence's tokens or of an image's pixels, in either direction: y is the result, or its gradient.
+type layerNorm struct {
+	x, y, dx, stats device.Value
+	gamma, beta     device.ParamID
+	tokens          int
+	eps             float32
+	accumulate      bool
+}
+
+// warpEach is a grid with a warp for each of so many rows.
+func warpEach(rows int) [3]int { return [3]int{(rows + 7) / 8, 1, 1} }
+
+func (c *compiler) layerNorm(kernel string, n layerNorm) step {
+	x, y, dx, rows := c.tokens(n.x, n.tokens), c.tokens(n.y, n.tokens), c.tokens(n.dx, n.tokens), c.pass*n.tokens
 	return func(s *stream) {
-		of := func(v device.Value) tensor { return c.tokens(v, tokens).of(s) }
-		launch(s, kernel, [3]int{(rows + warps - 1) / warps, 1, 1}, 0, struct { // kernels' LayerNorm
-			x, y, dx, stats tensor
-			rows, tokens    int32
-			eps             float32
-			accumulate      int32
-		}{of(x), of(y), of(dx), c.layout(stats).of(s), int32(rows), int32(tokens), eps, flag(accumulate)})
+		launch(s, kernel, warpEach(rows), 0, struct { // kernels' LayerNorm
+			x, y, dx, stats        tensor
+			gamma, beta            driver.Address
+			rows, tokens, channels int32
+			eps                    float32
+			accumulate, _          int32
+		}{x.of(s), y.of(s), dx.of(s), s.optional(n.stats), s.raw(n.gamma), s.raw(n.beta), int32(rows), int32(n.tokens), int32(x.C), n.eps, flag(n.accumulate), 0})
 	}
 }
 
 func (c *compiler) mixTokens(o *device.MixTokens) step {
-	y, x := c.layout(o.Y), c.tokens(o.X, c.layout(o.X).C/o.Width)
-	rows := y.C / o.Width
+	rows := c.layout(o.Y).C / o.Width
+	y, x := c.tokens(o.Y, rows), c.tokens(o.X, c.layout(o.X).C/o.Width)
 	rowStep, tokenStep := x.rows, 1
 	if o.Transposed {
 		rowStep, tokenStep = 1, rows
 	}
 	return func(s *stream) {
 		args := struct { // kernels' Mix
-			y                                octetsArgs
+			y                                chunksArgs
 			x                                tensor
 			weights                          driver.Address
 			rows, tokens, rowStep, tokenStep int32
-		}{octetsOf(y, s, o.Accumulate), x.of(s), s.raw(o.W), int32(rows), int32(x.rows), int32(rowStep), int32(tokenStep)}
-		launchOctets(s, "mix_tokens", args.y, args)
-	}
-}
-
-// selfAttentionArgs are kernels' SelfAttention.
-type selfAttentionArgs struct {
-	x, y, dx, dy, stats, dots tensor
-	tokens, width             int32
-	scale                     float32
-	_                         int32
-}
-
-// Those of kernels/selfattention.cuh: a block's threads, its own and its passing tokens, and bytes of
-// shared memory.
-const (
-	fusedThreads, ownTokens, passingTokens = 128, 64, 32
-
-	fusedToken    = 4 * (device.MaxHeadWidth + 4)
-	fusedForward  = 4*ownTokens*(passingTokens+4) + (2*passingTokens+ownTokens)*fusedToken
-	fusedBackward = fusedForward + ownTokens*fusedToken
-)
-
-// fused returns the arguments and the grid of attention, and the suffix of its kernels.
-func (s *stream) fused(x, y, stats device.Value, tokens, heads int) (selfAttentionArgs, [3]int, string) {
-	c := s.plan
-	width := c.layout(y).C / tokens / heads
-	args := selfAttentionArgs{
-		x: c.tokens(x, tokens).of(s), y: c.tokens(y, tokens).of(s), stats: c.layout(stats).of(s),
-		tokens: int32(tokens), width: int32(width), scale: float32(1 / math.Sqrt(float64(width))),
-	}
-	return args, [3]int{(tokens + ownTokens - 1) / ownTokens, heads, c.pass}, strings.TrimPrefix(string(c.gpu.Precision), "f32-")
-}
-
-func (c *compiler) selfAttention(o *device.SelfAttention) step {
-	return func(s *stream) {
-		args, grid, suffix := s.fused(o.X, o.Y, o.Stats, o.Tokens, o.Heads)
-		launchBlocks(s, "self_attention_"+suffix, grid, fusedThreads, fusedForward, args)
-	}
-}
-
-func (c *compiler) selfAttentionBackward(o *device.SelfAttentionBackward) step {
-	return func(s *stream) {
-		args, grid, suffix := s.fused(o.X, o.Y, o.Stats, o.Tokens, o.Heads)
-		args.dx, args.dy, args.dots = c.tokens(o.DX, o.Tokens).of(s), c.tokens(o.DY, o.Tokens).of(s), c.layout(o.Dots).of(s)
-		launchBlocks(s, "self_attention_dots", grid, ownTokens, 0, args)
-		launchBlocks(s, "self_attention_queries_"+suffix, grid, fusedThreads, fusedBackward, args)
-		launchBlocks(s, "self_attention_keys_"+suffix, grid, fusedThreads, fusedBackward, args)
+		}{chunksOf(y, s, o.Accumulate), x.of(s), s.raw(o.W), int32(rows), int32(x.rows), int32(rowStep), int32(tokenStep)}
+		launchChunks(s, "mix_tokens", args.y, args)
 	}
 }

@@ -43,7 +43,7 @@ func smallUNet() (unet.Config, adapter.Spec) {
 // TestAdaptersAreFused: a change in the order of package adapter's ops would keep all results, and lose the speed.
 func TestAdaptersAreFused(t *testing.T) {
 	config, spec := smallUNet()
-	list, d := made(task.TrainList(config, spec, device.PerExample)), &gpu{Options: Options{Precision: BFloat16}, groups: true}
+	list, d := made(task.TrainList(config, spec, device.PerExample)), &gpu{Options: Options{Precision: BFloat16}, warpgroups: true}
 	left := map[string]bool{}
 	for _, op := range d.fuse(list, d.formats(list)).Ops {
 		if slices.ContainsFunc(slices.Concat(op.Reads(), op.Writes()), func(v device.Value) bool { return v != device.NoValue && list.Shapes[v].H > 1 }) {

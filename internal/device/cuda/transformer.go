@@ -11,32 +11,28 @@ import (
 func (c *compiler) transformerStep(op device.Op) step {
 	switch o := op.(type) {
 	case *device.ChannelNorm:
-		return c.pixelwise("channel_norm", o.X, o.Y, o.Y, o.Gamma, o.Beta, o.Eps, false)
+		return c.layerNorm("layer_norm", layerNorm{o.X, o.Y, o.Y, device.NoValue, o.Gamma, o.Beta, c.layout(o.X).rows, o.Eps, false})
 	case *device.ChannelNormBackward:
-		return c.pixelwise("channel_norm_backward", o.X, o.DY, o.DX, o.Gamma, device.NoParam, o.Eps, o.Accumulate)
+		return c.layerNorm("layer_norm_backward", layerNorm{o.X, o.DY, o.DX, device.NoValue, o.Gamma, device.NoParam, c.layout(o.X).rows, o.Eps, o.Accumulate})
 	case *device.GEGLU:
-		return c.pixelwise("geglu", o.X, o.Y, o.Y, device.NoParam, device.NoParam, 0, false)
+		return c.gated("geglu", o.X, o.Y, o.Y)
 	case *device.GEGLUBackward:
-		return c.pixelwise("geglu_backward", o.X, o.DY, o.DX, device.NoParam, device.NoParam, 0, false)
+		return c.gated("geglu_backward", o.X, o.DY, o.DX)
 	case *device.Sequence:
 		return c.sequence(o)
 	}
 	return nil
 }
 
-// pixelwise starts a kernel with a warp for each pixel. y is the result, or its gradient.
-func (c *compiler) pixelwise(kernel string, x, y, dx device.Value, gamma, beta device.ParamID, eps float32, accumulate bool) step {
-	const warps = 8 // of a block
+// gated starts a kernel with a warp for each pixel. y is the result, or its gradient.
+func (c *compiler) gated(kernel string, x, y, dx device.Value) step {
 	result := c.layout(y)
 	rows := c.pass * result.rows
 	return func(s *stream) {
-		launch(s, kernel, [3]int{(rows + warps - 1) / warps, 1, 1}, 0, struct {
+		launch(s, kernel, warpEach(rows), 0, struct {
 			x, y, dx       tensor
-			gamma, beta    driver.Address
 			rows, channels int32
-			eps            float32
-			accumulate     int32
-		}{c.layout(x).of(s), result.of(s), c.layout(dx).of(s), s.raw(gamma), s.raw(beta), int32(rows), int32(result.C), eps, flag(accumulate)})
+		}{c.layout(x).of(s), result.of(s), c.layout(dx).of(s), int32(rows), int32(result.C)})
 	}
 }
 

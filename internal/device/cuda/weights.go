@@ -115,7 +115,7 @@ func packer(weight device.Param, p packing) (int64, func(s *stream, to driver.Ad
 	if p.exchanged {
 		rows, channels = in, out
 	}
-	return int64(rows*taps*8*octets(channels)) * p.format.size(), func(s *stream, to driver.Address) {
+	return int64(rows*taps*8*chunks(channels)) * p.format.size(), func(s *stream, to driver.Address) {
 		launch(s, "pack", blocks(out*in*taps), 0, struct {
 			to, from                              driver.Address
 			format, out, in, taps, exchanged, run int32

@@ -19,7 +19,7 @@ import (
 // renamed is a processor of another kind.
 type renamed struct{ device.Device }
 
-func (renamed) Kind() string { return "cuda-sm90-f32-v2-16" }
+func (renamed) Kind() string { return "cuda-sm90-f32-v3-16" }
 
 // heard stops a training after some steps and keeps what it says.
 type heard struct {
@@ -65,7 +65,7 @@ func TestAPretrainingGoesOnOnAnotherKind(t *testing.T) {
 		t.Errorf("it goes on on %s, and says\n%s", begunOn(o.Out), said)
 	}
 	choice.Use(&choice.Device{Device: renamed{choice.Current()}})
-	told := fmt.Sprintf("the base was trained on %s, and goes on on cuda-sm90-f32-v2-16: its bits are of both", old)
+	told := fmt.Sprintf("the base was trained on %s, and goes on on cuda-sm90-f32-v3-16: its bits are of both", old)
 	if said := train(3); !slices.Contains(said, told) || !slices.Contains(said, "going on from step 2") {
 		t.Errorf("it says %q", said)
 	}

@@ -32,7 +32,7 @@ type withWorkers struct {
 // TestWhatARunIsComputedOn: what its config names or it began on where there are workers of several
 // kinds, and else what there is.
 func TestWhatARunIsComputedOn(t *testing.T) {
-	const gpu, other = "cuda-sm90-bf16-v2-256", "cuda-sm80-f32-v2-64"
+	const gpu, other = "cuda-sm90-bf16-v3-256", "cuda-sm80-f32-v3-64"
 	own := choice.Current().Kind()
 	for name, c := range map[string]struct {
 		cluster      crew.Replica
@@ -188,7 +188,7 @@ func TestARunKeepsItsKind(t *testing.T) {
 func TestTheAdapterNamesItsKind(t *testing.T) {
 	r := tinyRun(t)
 	for kind, want := range map[string]string{
-		"cuda-sm90-bf16-v2-256": "", "cpu-f32-4": "cpu-f32-4", "cpu-bf16-1": "cpu-bf16-1",
+		"cuda-sm90-bf16-v3-256": "", "cpu-f32-4": "cpu-f32-4", "cpu-bf16-1": "cpu-bf16-1",
 	} {
 		if r.kinds = []string{kind}; stepsOf(r).drawnOn() != want {
 			t.Errorf("on %s it names %q, want %q", kind, stepsOf(r).drawnOn(), want)

@@ -34,7 +34,7 @@ func run(t *testing.T, kernel, threads string, input any, output any) (complaint
 }
 
 // TestProducts multiplies random matrices as kernels do it: copied to shared
-// memory, loaded as fragments, multiplied by the matrix units.
+// memory, loaded as fragments, multiplied by the tensor cores.
 func TestProducts(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	const k = 48
@@ -162,14 +162,14 @@ func TestTooEarly(t *testing.T) {
 
 func TestBrokenKernels(t *testing.T) {
 	for _, c := range []struct{ kernel, threads, want string }{
-		{"misaligned", "32", "thread 1: copy16 from"},
-		{"outside", "32", "thread 2: copy16 of 16 bytes from"},
+		{"misaligned", "32", "thread 1: cp_async from"},
+		{"outside", "32", "thread 2: cp_async of 16 bytes from"},
 		{"crooked", "32", "which is not aligned for what it reads or writes there"},
 		{"stray", "32", "thread 1: it touched address"},
 		{"greedy", "32", "thread 8: it touched address"},
 		{"uneven", "64", "thread 0: it waits at a barrier of the block that not all threads reach"},
 		{"divided", "32", "thread 7: it is not at the barrier or warp operation where thread 0 is"},
-		{"unseen", "128", "a group multiplies what thread 0 has copied and not shown to its units"},
+		{"unseen", "128", "wgmma reads what thread 0 has copied and not fenced"},
 	} {
 		said := run(t, c.kernel, c.threads, [8]float32{}, new([128]float32))
 		if !strings.HasPrefix(said, "emulation: kernel "+c.kernel+", block (") || !strings.Contains(said, c.want) {

@@ -120,7 +120,7 @@ KERNEL(integers, 256, Lanes) {
 }
 
 // Transfer moves values between rows of channels and the order [lane][channel][pixel]
-// in which the host gives and takes them. A thread moves an octet of channels.
+// in which the host gives and takes them. A thread moves a chunk of channels.
 struct Transfer {
     Tensor value;
     float *flat;
@@ -129,30 +129,30 @@ struct Transfer {
 };
 
 template <class F>
-__device__ inline void each_octet(const Transfer &a, F move) {
-    const int octets = (a.channels + 7) / 8;
-    for (int i = blockIdx.x * 256 + threadIdx.x; i < a.lanes * octets * a.pixels; i += gridDim.x * 256) {
-        const int pixel = i % a.pixels, octet = i / a.pixels % octets, lane = i / a.pixels / octets;
-        move(lane, (i64)lane * a.pixels + pixel, octet, a.flat + (i64)lane * a.channels * a.pixels, 8 * octet * a.pixels + pixel);
+__device__ inline void each_chunk(const Transfer &a, F move) {
+    const int chunks = (a.channels + 7) / 8;
+    for (int i = blockIdx.x * 256 + threadIdx.x; i < a.lanes * chunks * a.pixels; i += gridDim.x * 256) {
+        const int pixel = i % a.pixels, chunk = i / a.pixels % chunks, lane = i / a.pixels / chunks;
+        move(lane, (i64)lane * a.pixels + pixel, chunk, a.flat + (i64)lane * a.channels * a.pixels, 8 * chunk * a.pixels + pixel);
     }
 }
 
 KERNEL(load, 256, Transfer) {
-    each_octet(a, [&](int lane, i64 row, int octet, const float *flat, int at) {
+    each_chunk(a, [&](int lane, i64 row, int chunk, const float *flat, int at) {
         const Noise noise = a.noise[lane];
         float v[8];
 #pragma unroll
-        for (int j = 0; j < 8; j++, at += a.pixels) v[j] = 8 * octet + j < a.channels ? noised(noise, at, flat[at]) : 0;
-        set8(a.value, row, octet, v);
+        for (int j = 0; j < 8; j++, at += a.pixels) v[j] = 8 * chunk + j < a.channels ? noised(noise, at, flat[at]) : 0;
+        set8(a.value, row, chunk, v);
     });
 }
 
 KERNEL(unload, 256, Transfer) {
-    each_octet(a, [&](int, i64 row, int octet, float *flat, int at) {
+    each_chunk(a, [&](int, i64 row, int chunk, float *flat, int at) {
         float v[8];
-        get8(a.value, row, octet, v);
+        get8(a.value, row, chunk, v);
 #pragma unroll
         for (int j = 0; j < 8; j++, at += a.pixels)
-            if (8 * octet + j < a.channels) flat[at] = v[j];
+            if (8 * chunk + j < a.channels) flat[at] = v[j];
     });
 }

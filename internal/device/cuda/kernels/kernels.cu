@@ -13,7 +13,6 @@
 #include "peak.cuh"
 #include "pointwise.cuh"
 #include "product.cuh"
-#include "selfattention.cuh"
 #include "simt.cuh"
 #include "steering.cuh"
 #include "texture.cuh"

@@ -1,6 +1,5 @@
 // Embeddings and losses.
 #pragma once
-#include "attention.cuh"
 #include "pointwise.cuh"
 
 // Embedding is a row of a table for each example.
@@ -40,11 +39,11 @@ KERNEL(embedding_summed, 256, Embedding) {
 
 // SquaredError is weight·mean((x - z)²) of each example, and its gradient y by x.
 struct SquaredError {
-    Octets y;
+    Chunks y;
     Tensor x, z, weight;
     Tensor loss;     // or its gradient
-    Divider example; // octets
-    int octets;      // of a pixel
+    Divider example; // chunks
+    int chunks;      // of a pixel
     int channels;
     float count; // of an example's numbers
 };
@@ -57,7 +56,7 @@ KERNEL(squared_error, 256, SquaredError) {
         float x[8], z[8];
         get8(a.x, 0, first + i, x);
         get8(a.z, 0, first + i, z);
-        const int left = a.channels - 8 * (i % a.octets);
+        const int left = a.channels - 8 * (i % a.chunks);
 #pragma unroll
         for (int j = 0; j < 8; j++)
             if (j < left) sum += (x[j] - z[j]) * (x[j] - z[j]);
@@ -67,8 +66,8 @@ KERNEL(squared_error, 256, SquaredError) {
 }
 
 KERNEL(squared_error_backward, 256, SquaredError) {
-    each(a.y, [&](int i, float v[8]) {
-        const int example = divide(i, a.example);
+    each(a.y, [&](int row, int chunk, float v[8]) {
+        const int i = row * a.chunks + chunk, example = divide(i, a.example);
         const float factor = get(a.weight, example, 0) * get(a.loss, example, 0) * (2 / a.count);
         float z[8];
         get8(a.x, 0, i, v);
@@ -76,6 +75,20 @@ KERNEL(squared_error_backward, 256, SquaredError) {
 #pragma unroll
         for (int j = 0; j < 8; j++) v[j] = (v[j] - z[j]) * factor;
     });
+}
+
+// softmax_row sets a row of p, by a warp, to the softmax of one of x. It returns the
+// logarithm of Σ exp x.
+__device__ inline float softmax_row(const Tensor &p, const Tensor &x, int row, int channels) {
+    int lane = threadIdx.x % 32;
+    float top = get(x, row, 0);
+    for (int i = lane; i < channels; i += 32) top = fmaxf(top, get(x, row, i));
+    top = over_warp(top, [](float x, float y) { return fmaxf(x, y); });
+    float sum = 0;
+    for (int i = lane; i < channels; i += 32) sum += expf(get(x, row, i) - top);
+    sum = over_warp(sum, [](float x, float y) { return x + y; });
+    for (int i = lane; i < channels; i += 32) set(p, row, i, expf(get(x, row, i) - top) / sum);
+    return top + logf(sum);
 }
 
 // CrossEntropy is -weight·Σ target·log p of each example with p = softmax(logits), and

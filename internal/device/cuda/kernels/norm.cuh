@@ -2,7 +2,7 @@
 #pragma once
 #include "sum.cuh"
 
-// Norm describes both directions. A block does some octets of an example's channels,
+// Norm describes both directions. A block does some chunks of an example's channels,
 // which hold whole groups.
 struct Norm {
     Tensor x, y, dx; // y is the result, or its gradient
@@ -10,23 +10,23 @@ struct Norm {
     const float *gamma, *beta;
     Parts dgamma, dbeta;
     int pixels, channels, width; // of a group
-    int octets;                  // of a block
+    int chunks;                  // of a block
     float eps;
     int silu, accumulate;
 };
 
 // pieces is a thread's share of a tensor of this type as one of its own: row i is the
-// octet of its pixel i. If kept, it begins to copy them to shared memory, where the
+// chunk of its pixel i. If kept, it begins to copy them to shared memory, where the
 // thread reads them more than once, and moves room behind them.
 template <int type, bool kept>
 __device__ inline Tensor pieces(const Norm &a, const Share &s, const Tensor &t, char *&room) {
     const int size = type == F32 ? 4 : 2, distance = s.rows * t.stride, apart = 256 * 8;
-    char *from = (char *)t.data + (((i64)blockIdx.y * a.pixels + s.row) * t.stride + 8 * (blockIdx.x * a.octets + s.octet)) * size;
+    char *from = (char *)t.data + (((i64)blockIdx.y * a.pixels + s.row) * t.stride + 8 * (blockIdx.x * a.chunks + s.chunk)) * size;
     if (!kept) return {from, distance, type};
     char *to = room + threadIdx.x * 8 * size;
     for (int i = 0; i < s.count; i++)
 #pragma unroll
-        for (int half = 0; half < 8 * size; half += 16) copy16(to + i * apart * size + half, from + (i64)i * distance * size + half, 16);
+        for (int half = 0; half < 8 * size; half += 16) cp_async(to + i * apart * size + half, from + (i64)i * distance * size + half, 16);
     room += (a.pixels + s.rows - 1) / s.rows * apart * size;
     return {to, apart, type};
 }
@@ -49,17 +49,17 @@ __device__ inline void by_group(const Norm &a, int channel, int channels, float 
 // channel's weight. It leaves the sums of each channel in shared memory.
 template <class Weight, class Value>
 __device__ inline void over_groups(const Norm &a, const Share &s, float v[8], Weight weight, Value value) {
-    const int first = 8 * blockIdx.x * a.octets, channels = min(8 * a.octets, a.channels - first);
-    float *sums = (float *)shared_memory, *groups = sums + 8 * a.octets;
+    const int first = 8 * blockIdx.x * a.chunks, channels = min(8 * a.chunks, a.channels - first);
+    float *sums = (float *)shared_memory, *groups = sums + 8 * a.chunks;
     __syncthreads(); // an earlier call's numbers have been read
-    add_shares(sums, v, a.octets);
+    add_shares(sums, v, a.chunks);
     for (int g = threadIdx.x; g < channels / a.width; g += 256) {
         float sum = 0;
         for (int i = g * a.width; i < (g + 1) * a.width; i++) sum += weight(first + i) * sums[i];
         groups[g] = value(first / a.width + g, sum / (a.width * a.pixels));
     }
     __syncthreads();
-    by_group(a, 8 * s.octet, channels, v, [&](int g) { return groups[g]; });
+    by_group(a, 8 * s.chunk, channels, v, [&](int g) { return groups[g]; });
 }
 
 // parameter reads 8 channels of gamma or beta.
@@ -70,13 +70,13 @@ __device__ inline void parameter(const Norm &a, int channel, const float *p, flo
 
 template <int type, bool kept>
 __device__ inline void norm(const Norm &a) {
-    const Share s = share(a.octets, a.pixels);
-    const int channel = 8 * (blockIdx.x * a.octets + s.octet), example = blockIdx.y;
+    const Share s = share(a.chunks, a.pixels);
+    const int channel = 8 * (blockIdx.x * a.chunks + s.chunk), example = blockIdx.y;
     const auto one = [](int) { return 1.0f; };
     char *room = (char *)shared_memory + shares_bytes;
     Tensor x = pieces<type, kept>(a, s, a.x, room), y = pieces<type, false>(a, s, a.y, room);
-    copies_end();
-    copies_wait<0>();
+    cp_async_commit();
+    cp_async_wait<0>();
     float v[8], mean[8] = {0, 0, 0, 0, 0, 0, 0, 0}, scale[8] = {0, 0, 0, 0, 0, 0, 0, 0}, beta[8];
     for (int p = 0; p < s.count; p++) {
         get8(x, p, 0, v);
@@ -132,15 +132,15 @@ struct Before {
 // give_sums adds what over_groups left of each channel to a parameter's gradient.
 template <class Factor>
 __device__ inline void give_sums(const Norm &a, const Parts &gradient, Factor factor) {
-    const int first = 8 * blockIdx.x * a.octets, channels = min(8 * a.octets, a.channels - first);
+    const int first = 8 * blockIdx.x * a.chunks, channels = min(8 * a.chunks, a.channels - first);
     if (gradient.data)
         for (int i = threadIdx.x; i < channels; i += 256) give(gradient, blockIdx.y, first + i, factor(first + i) * ((float *)shared_memory)[i]);
 }
 
 template <int type, bool kept>
 __device__ inline void norm_backward(const Norm &a) {
-    const Share s = share(a.octets, a.pixels);
-    const int channel = 8 * (blockIdx.x * a.octets + s.octet), example = blockIdx.y;
+    const Share s = share(a.chunks, a.pixels);
+    const int channel = 8 * (blockIdx.x * a.chunks + s.chunk), example = blockIdx.y;
     const auto rstd = [&](int group) { return get(a.stats, example, 2 * group + 1); };
     const auto gamma = [&](int channel) { return a.gamma[channel]; };
     char *room = (char *)shared_memory + shares_bytes;
@@ -148,7 +148,7 @@ __device__ inline void norm_backward(const Norm &a) {
     b.x = pieces<type, kept>(a, s, a.x, room);
     b.dy = pieces<type, kept>(a, s, a.y, room);
     Tensor dx = pieces<type, false>(a, s, a.dx, room);
-    copies_end();
+    cp_async_commit();
     if (a.accumulate) // the last loop reads them one after the other
         for (int p = 0; p < s.count; p++) prefetch((const char *)dx.data + (i64)p * dx.stride * (type == F32 ? 4 : 2));
     float d[8], dz[8], sum[8] = {0, 0, 0, 0, 0, 0, 0, 0}, dot[8] = {0, 0, 0, 0, 0, 0, 0, 0};
@@ -159,7 +159,7 @@ __device__ inline void norm_backward(const Norm &a) {
     b.silu = a.silu;
 #pragma unroll
     for (int i = 0; i < 8; i++) b.scale[i] *= d[i];
-    copies_wait<0>();
+    cp_async_wait<0>();
     for (int p = 0; p < s.count; p++) {
         b.get(p, d, dz);
 #pragma unroll

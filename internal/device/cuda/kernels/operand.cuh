@@ -4,7 +4,7 @@
 #include "tensor.cuh"
 
 // Operand is a matrix whose rows are the pixels of a grid and whose columns are
-// the channels that each tap of a kernel sees from there, in runs of whole octets:
+// the channels that each tap of a kernel sees from there, in runs of whole chunks:
 // each tap's first run, each tap's second one, and so on, so that the same pixels are
 // read by one tap soon after the other. With one tap it is a tensor as it lies in
 // memory.
@@ -15,18 +15,18 @@
 // (scale·x + left + sign·j)/step), and zeros where that leaves a remainder.
 struct Operand {
     const void *data;
-    i64 batch, head; // numbers from one product of a batch to the next
+    i64 batch;       // numbers from one product of a batch to the next
     i64 example;     // from one example to the next
     Divider grid, grid_width, run, taps, kernel_width, step;
     int type, stride;
     int height, width, channels; // of the source
     int scale, top, left, sign;
     int rows;
-    int direct; // pieces are aligned and of the product's format
+    int direct; // pieces are of the product's format
 };
 
 // Formats: what a piece of 16 bytes holds and how fragments are multiplied, with so many
-// steps of a slab unrolled as registers allow.
+// steps of a k-tile unrolled as registers allow.
 struct Bf16 {
     static const int type = BF16, piece = 8, unrolled = 4;
     static __device__ inline void put(void *shared, const float *v) { *(uint4 *)shared = narrow(v); }
@@ -34,7 +34,7 @@ struct Bf16 {
     struct B { u32 r[2]; };
     static __device__ inline A a(const u32 r[4]) { return {{r[0], r[1], r[2], r[3]}}; }
     static __device__ inline B b(u32 r0, u32 r1) { return {{r0, r1}}; }
-    static __device__ inline void multiply(float c[4], const A &a, const B &b) { multiply_bf16(c, a.r, b.r[0], b.r[1]); }
+    static __device__ inline void multiply(float c[4], const A &a, const B &b) { mma_bf16(c, a.r, b.r[0], b.r[1]); }
 };
 
 // F32x3 multiplies float32 numbers as sums of two of TF32's: all but the product of
@@ -60,13 +60,13 @@ struct F32x3 {
         split(r1, f.big[1], f.small[1]);
         return f;
     }
-    // The matrix units truncate their sums, which would pull long ones towards 0: they begin
+    // The tensor cores truncate their sums, which would pull long ones towards 0: they begin
     // anew each time, and the thread adds, which rounds to nearest.
     static __device__ inline void multiply(float c[4], const A &a, const B &b) {
         float t[4] = {0, 0, 0, 0};
-        multiply_tf32(t, a.small, b.big[0], b.big[1]);
-        multiply_tf32(t, a.big, b.small[0], b.small[1]);
-        multiply_tf32(t, a.big, b.big[0], b.big[1]);
+        mma_tf32(t, a.small, b.big[0], b.big[1]);
+        mma_tf32(t, a.big, b.small[0], b.small[1]);
+        mma_tf32(t, a.big, b.big[0], b.big[1]);
 #pragma unroll
         for (int i = 0; i < 4; i++) c[i] += t[i];
     }
@@ -122,12 +122,12 @@ template <class Format, Access access>
 __device__ inline void load(const Operand &o, const Place &p, const Column &c, void *shared) {
     const int size = 16 / Format::piece;
     if (access == plain) {
-        copy16(shared, p.pixel + c.offset, p.y == 0 ? c.channels * size : 0);
+        cp_async(shared, p.pixel + c.offset, p.y == 0 ? c.channels * size : 0);
         return;
     }
     int y = p.y + c.y, x = p.x + c.x;
     if (access == window) {
-        copy16_cached(shared, p.pixel + c.offset, (u32)y < (u32)o.height && (u32)x < (u32)o.width ? c.channels * size : 0);
+        cp_async_cached(shared, p.pixel + c.offset, (u32)y < (u32)o.height && (u32)x < (u32)o.width ? c.channels * size : 0);
         return;
     }
     const char *from = p.pixel + c.offset;
@@ -139,7 +139,7 @@ __device__ inline void load(const Operand &o, const Place &p, const Column &c, v
     }
     const bool inside = (u32)y < (u32)o.height && (u32)x < (u32)o.width;
     if (o.direct) {
-        copy16(shared, from, inside ? c.channels * size : 0);
+        cp_async(shared, from, inside ? c.channels * size : 0);
         return;
     }
     float v[8] = {0, 0, 0, 0, 0, 0, 0, 0};
@@ -178,8 +178,8 @@ struct Tile {
     static __device__ inline int piece(int i) { return threadIdx.x + i * threads; }
 
     // begin prepares for the rows, or columns if transposed, from start to end.
-    __device__ inline void begin(const Operand &o, i64 batch, i64 head, int start, int end) {
-        data = (const char *)o.data + (batch * o.batch + head * o.head) * (o.type == F32 ? 4 : 2);
+    __device__ inline void begin(const Operand &o, i64 batch, int start, int end) {
+        data = (const char *)o.data + batch * o.batch * (o.type == F32 ? 4 : 2);
         first = start;
 #pragma unroll
         for (int i = 0; i < loads; i++) {
@@ -190,17 +190,17 @@ struct Tile {
         }
     }
 
-    // fetch brings the numbers from depth·slab on of the shared dimension, which ends
+    // fetch brings the numbers from depth·k-tile on of the shared dimension, which ends
     // at end.
-    __device__ inline void fetch(const Operand &o, int slab, int end, char *shared) {
+    __device__ inline void fetch(const Operand &o, int ktile, int end, char *shared) {
         Column c;
-        if (!transposed) c = column<Format, access>(o, slab * depth + threadIdx.x % pieces * Format::piece, end);
+        if (!transposed) c = column<Format, access>(o, ktile * depth + threadIdx.x % pieces * Format::piece, end);
 #pragma unroll
         for (int i = 0; i < loads; i++) {
             int p = piece(i), l = p / pieces, k = p % pieces;
             if (guarded && p >= pieces * lines) break;
             if (transposed)
-                load<Format, access>(o, place<access>(o, data, slab * depth + l), columns[i], shared + at(l, k));
+                load<Format, access>(o, place<access>(o, data, ktile * depth + l), columns[i], shared + at(l, k));
             else
                 load<Format, access>(o, access == plain ? place<access>(o, data, first + l) : places[i], c, shared + at(l, k));
         }
@@ -214,9 +214,9 @@ struct Tile {
         int row = r + 8 * (rowsFirst ? second : third), half = rowsFirst ? third : second;
         if (R % 16 != 0) row = min(row, R - 8); // the last pair of columns has only one
         if (!transposed) {
-            load_fragments(f, shared + (row + in) * line + ((2 * step + half) ^ in) * 16); // at, with less to compute
+            ldmatrix(f, shared + (row + in) * line + ((2 * step + half) ^ in) * 16); // at, with less to compute
         } else if (Format::piece == 8) {
-            load_transposed(f, shared + at(16 * step + 8 * half + in, row / 8));
+            ldmatrix_trans(f, shared + at(16 * step + 8 * half + in, row / 8));
         } else {
 #pragma unroll
             for (int i = 0; i < 4; i++) {

@@ -42,22 +42,22 @@ struct Source {
 };
 
 // load_patch begins to copy count rows of the grid from first on, as far as they lie in [begin, end). Of each it
-// takes so many octets from a channel on, at most 2^shift; channels that do not exist become zeros.
-__device__ inline void load_patch(char *to, int pitch, const Source &s, const Grid &g, int first, int count, int begin, int end, int channel, int octets, int shift) {
-    const int octet = threadIdx.x & ((1 << shift) - 1), step = 256 >> shift;
-    if (octet >= octets) return;
-    channel += 8 * octet;
+// takes so many chunks from a channel on, at most 2^shift; channels that do not exist become zeros.
+__device__ inline void load_patch(char *to, int pitch, const Source &s, const Grid &g, int first, int count, int begin, int end, int channel, int chunks, int shift) {
+    const int chunk = threadIdx.x & ((1 << shift) - 1), step = 256 >> shift;
+    if (chunk >= chunks) return;
+    channel += 8 * chunk;
     const int bytes = 2 * max(0, min(8, s.channels - channel)), last = min(first + count, end);
     int row = max(first, begin) + (threadIdx.x >> shift);
-    to += (row - first) * pitch + 16 * octet;
+    to += (row - first) * pitch + 16 * chunk;
     if (s.coarse) {
         for (; row < last; row += step, to += step * pitch) {
             const int from = coarse_row(g, row);
-            copy16(to, s.data + (i64)max(from, 0) * s.stride + channel, from < 0 ? 0 : bytes);
+            cp_async(to, s.data + (i64)max(from, 0) * s.stride + channel, from < 0 ? 0 : bytes);
         }
         return;
     }
     const u16 *from = s.data + (i64)row * s.stride + channel;
 #pragma unroll 2
-    for (; row < last; row += step, to += step * pitch, from += step * s.stride) copy16(to, from, bytes);
+    for (; row < last; row += step, to += step * pitch, from += step * s.stride) cp_async(to, from, bytes);
 }

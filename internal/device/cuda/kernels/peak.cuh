@@ -55,18 +55,18 @@ KERNEL(peak_simt, 256, Peak) {
     a.sums[blockIdx.x * 256 + threadIdx.x] = total;
 }
 
-#ifdef MATRIX_UNITS
+#ifdef TENSOR_CORES
 KERNEL(peak_bf16, 256, Peak) {
-    peak(a, 1, [](float c[4], const u32 r[4], u32 b0, u32 b1) { multiply_bf16(c, r, b0, b1); });
+    peak(a, 1, [](float c[4], const u32 r[4], u32 b0, u32 b1) { mma_bf16(c, r, b0, b1); });
 }
 KERNEL(peak_tf32, 256, Peak) {
-    peak(a, 0, [](float c[4], const u32 r[4], u32 b0, u32 b1) { multiply_tf32(c, r, b0, b1); });
+    peak(a, 0, [](float c[4], const u32 r[4], u32 b0, u32 b1) { mma_tf32(c, r, b0, b1); });
 }
 #endif
 
-#ifdef WARP_GROUPS
-// peak_groups multiplies matrices that lie in shared memory.
-KERNEL(peak_groups, 256, Peak) {
+#ifdef WARPGROUPS
+// peak_warpgroups multiplies matrices that lie in shared memory.
+KERNEL(peak_warpgroups, 256, Peak) {
     const int rows = 128, line = 128; // of each matrix; bytes
     char *shared = (char *)shared_memory;
     u32 state = threadIdx.x * 747796405 + 1;
@@ -74,18 +74,18 @@ KERNEL(peak_groups, 256, Peak) {
         u32 low = number(state);
         ((u32 *)shared)[i] = low | number(state) << 16;
     }
-    group_seen();
+    fence_async_proxy();
     __syncthreads();
-    const u64 ma = group_matrix(shared + threadIdx.x / 128 * 64 * line), mb = group_matrix(shared + rows * line);
+    const u64 ma = wgmma_descriptor(shared + threadIdx.x / 128 * 64 * line), mb = wgmma_descriptor(shared + rows * line);
     float sum[64];
 #pragma unroll
     for (int i = 0; i < 64; i++) sum[i] = 0;
     for (int round = 0; round < a.rounds; round++) {
-        group_begin(sum);
+        wgmma_fence(sum);
 #pragma unroll
-        for (int i = 0; i < 8; i++) group_multiply(sum, group_step(ma, i % 4), group_step(mb, i % 4));
-        group_commit();
-        group_wait(sum);
+        for (int i = 0; i < 8; i++) wgmma(sum, wgmma_advance(ma, i % 4), wgmma_advance(mb, i % 4));
+        wgmma_commit();
+        wgmma_wait(sum);
     }
     a.sums[blockIdx.x * 256 + threadIdx.x] = sum[0];
 }

@@ -1,44 +1,44 @@
-// Ops that take an octet of channels of their result from those of a few pixels, and
+// Ops that take a chunk of channels of their result from those of a few pixels, and
 // sums over pixels.
 #pragma once
 #include "sum.cuh"
 
-// Octets is a result of which every octet is made on its own. Their number is that of
-// the example, the row, the column and the octet of channels, in this order.
-struct Octets {
+// Chunks is a result of which every chunk is made on its own.
+struct Chunks {
     Tensor value;
-    int count; // in all examples
+    Divider chunks; // of a row
+    int count;      // in all examples
     int accumulate;
 };
 
 template <class F>
-__device__ inline void each(const Octets &y, F value) {
+__device__ inline void each(const Chunks &y, F value) {
     for (int i = blockIdx.x * 256 + threadIdx.x; i < y.count; i += gridDim.x * 256) {
+        const int row = divide(i, y.chunks), chunk = i - row * y.chunks.divisor;
         float v[8];
-        value(i, v);
+        value(row, chunk, v);
         if (y.accumulate) {
             float old[8];
-            get8(y.value, 0, i, old);
+            get8(y.value, row, chunk, old);
 #pragma unroll
             for (int j = 0; j < 8; j++) v[j] += old[j];
         }
-        set8(y.value, 0, i, v);
+        set8(y.value, row, chunk, v);
     }
 }
 
 // Pointwise is y (+)= f(x, z) of values of one shape.
 struct Pointwise {
-    Octets y;
+    Chunks y;
     Tensor x, z;
-    Divider octets;  // of a pixel
-    Divider example; // octets of an example
+    Divider pixels; // of an example
     float factor;
 };
 
 template <class F>
 __device__ inline void map(const Pointwise &a, F f) {
-    each(a.y, [&](int i, float v[8]) {
-        get8(a.x, 0, i, v);
+    each(a.y, [&](int row, int chunk, float v[8]) {
+        get8(a.x, row, chunk, v);
 #pragma unroll
         for (int j = 0; j < 8; j++) v[j] = f(v[j]);
     });
@@ -46,17 +46,17 @@ __device__ inline void map(const Pointwise &a, F f) {
 
 template <class F>
 __device__ inline void map2(const Pointwise &a, F f) {
-    each(a.y, [&](int i, float v[8]) {
+    each(a.y, [&](int row, int chunk, float v[8]) {
         float z[8];
-        get8(a.x, 0, i, v);
-        get8(a.z, 0, i, z);
+        get8(a.x, row, chunk, v);
+        get8(a.z, row, chunk, z);
 #pragma unroll
         for (int j = 0; j < 8; j++) v[j] = f(v[j], z[j]);
     });
 }
 
 KERNEL(fill, 256, Pointwise) {
-    each(a.y, [&](int, float v[8]) {
+    each(a.y, [&](int, int, float v[8]) {
 #pragma unroll
         for (int j = 0; j < 8; j++) v[j] = a.factor;
     });
@@ -72,29 +72,28 @@ KERNEL(tangent_backward, 256, Pointwise) { map2(a, [](float dy, float y) { retur
 
 // add_channels adds the vector z of each example.
 KERNEL(add_channels, 256, Pointwise) {
-    each(a.y, [&](int i, float v[8]) {
+    each(a.y, [&](int row, int chunk, float v[8]) {
         float z[8];
-        get8(a.x, 0, i, v);
-        get8(a.z, divide(i, a.example), i - divide(i, a.octets) * a.octets.divisor, z);
+        get8(a.x, row, chunk, v);
+        get8(a.z, divide(row, a.pixels), chunk, z);
 #pragma unroll
         for (int j = 0; j < 8; j++) v[j] += z[j];
     });
 }
 
 // Join is y (+)= the channels of x and, from split on, those of z. A slice of z
-// begins where split is negative.
+// begins where split is negative. It is for values that ../views.go cannot lay side by side.
 struct Join {
-    Octets y;
+    Chunks y;
     Tensor x, z;
-    Divider octets;
     int channels, split;
 };
 
 KERNEL(join, 256, Join) {
-    each(a.y, [&](int i, float v[8]) {
-        int row = divide(i, a.octets), octet = i - row * a.octets.divisor, channel = 8 * octet;
-        if (channel + 8 <= a.split) return get8(a.x, row, octet, v);
-        if (channel >= a.split && a.split % 8 == 0) return get8(a.z, row, octet - a.split / 8, v);
+    each(a.y, [&](int row, int chunk, float v[8]) {
+        int channel = 8 * chunk;
+        if (channel + 8 <= a.split) return get8(a.x, row, chunk, v);
+        if (channel >= a.split && a.split % 8 == 0) return get8(a.z, row, chunk - a.split / 8, v);
         for (int j = 0; j < 8; j++, channel++)
             v[j] = channel >= a.channels ? 0 : channel < a.split ? get(a.x, row, channel) : get(a.z, row, channel - a.split);
     });
@@ -104,40 +103,40 @@ KERNEL(join, 256, Join) {
 struct Plane {
     Tensor value;
     int height, width;
-    __device__ inline void get(int example, int row, int column, int octet, float v[8]) const {
-        get8(value, (i64)(example * height + row) * width + column, octet, v);
+    __device__ inline void get(int example, int row, int column, int chunk, float v[8]) const {
+        get8(value, (i64)(example * height + row) * width + column, chunk, v);
     }
 };
 
 // Resize is an op between images and such of half the size.
 struct Resize {
-    Octets y;
+    Chunks y;
     Plane x, z;
-    Divider octets, width, height; // of y
+    Divider width, height; // of y
 };
 
 template <class F>
 __device__ inline void each_pixel(const Resize &a, F value) {
-    each(a.y, [&](int i, float v[8]) {
-        int pixel = divide(i, a.octets), line = divide(pixel, a.width), example = divide(line, a.height);
-        value(example, line - example * a.height.divisor, pixel - line * a.width.divisor, i - pixel * a.octets.divisor, v);
+    each(a.y, [&](int pixel, int chunk, float v[8]) {
+        int line = divide(pixel, a.width), example = divide(line, a.height);
+        value(example, line - example * a.height.divisor, pixel - line * a.width.divisor, chunk, v);
     });
 }
 
 KERNEL(upsample, 256, Resize) {
-    each_pixel(a, [&](int example, int row, int column, int octet, float v[8]) { a.x.get(example, row / 2, column / 2, octet, v); });
+    each_pixel(a, [&](int example, int row, int column, int chunk, float v[8]) { a.x.get(example, row / 2, column / 2, chunk, v); });
 }
 
 // quad reads the four pixels that belong to one of half the size.
-__device__ inline void quad(const Plane &x, int example, int row, int column, int octet, float v[4][8]) {
+__device__ inline void quad(const Plane &x, int example, int row, int column, int chunk, float v[4][8]) {
 #pragma unroll
-    for (int i = 0; i < 4; i++) x.get(example, 2 * row + i / 2, 2 * column + i % 2, octet, v[i]);
+    for (int i = 0; i < 4; i++) x.get(example, 2 * row + i / 2, 2 * column + i % 2, chunk, v[i]);
 }
 
 KERNEL(upsample_backward, 256, Resize) {
-    each_pixel(a, [&](int example, int row, int column, int octet, float v[8]) {
+    each_pixel(a, [&](int example, int row, int column, int chunk, float v[8]) {
         float q[4][8];
-        quad(a.x, example, row, column, octet, q);
+        quad(a.x, example, row, column, chunk, q);
 #pragma unroll
         for (int j = 0; j < 8; j++) v[j] = (q[0][j] + q[1][j]) + (q[2][j] + q[3][j]);
     });
@@ -155,10 +154,10 @@ __device__ inline float largest(const float q[4][8], int j, int &pixel) {
 }
 
 KERNEL(max_pool, 256, Resize) {
-    each_pixel(a, [&](int example, int row, int column, int octet, float v[8]) {
+    each_pixel(a, [&](int example, int row, int column, int chunk, float v[8]) {
         float q[4][8];
         int pixel;
-        quad(a.x, example, row, column, octet, q);
+        quad(a.x, example, row, column, chunk, q);
 #pragma unroll
         for (int j = 0; j < 8; j++) v[j] = largest(q, j, pixel);
     });
@@ -166,11 +165,11 @@ KERNEL(max_pool, 256, Resize) {
 
 // largest_of_nine sets v to the maxima of the window of a pixel of half the size, and pixel to
 // the first that holds each. It sees zeros beyond the border; NaN is larger than any number.
-__device__ inline void largest_of_nine(const Plane &plane, int example, int row, int column, int octet, float v[8], int pixel[8]) {
+__device__ inline void largest_of_nine(const Plane &plane, int example, int row, int column, int chunk, float v[8], int pixel[8]) {
     for (int i = 0; i < 9; i++) {
         float x[8] = {0, 0, 0, 0, 0, 0, 0, 0};
         const int r = 2 * row + i / 3 - 1, c = 2 * column + i % 3 - 1;
-        if (r >= 0 && r < plane.height && c >= 0 && c < plane.width) plane.get(example, r, c, octet, x);
+        if (r >= 0 && r < plane.height && c >= 0 && c < plane.width) plane.get(example, r, c, chunk, x);
 #pragma unroll
         for (int j = 0; j < 8; j++)
             if (i == 0 || (v[j] == v[j] && !(x[j] <= v[j]))) v[j] = x[j], pixel[j] = i;
@@ -178,23 +177,23 @@ __device__ inline void largest_of_nine(const Plane &plane, int example, int row,
 }
 
 KERNEL(max_pool_wide, 256, Resize) {
-    each_pixel(a, [&](int example, int row, int column, int octet, float v[8]) {
+    each_pixel(a, [&](int example, int row, int column, int chunk, float v[8]) {
         int pixel[8];
-        largest_of_nine(a.x, example, row, column, octet, v, pixel);
+        largest_of_nine(a.x, example, row, column, chunk, v, pixel);
     });
 }
 
 // max_pool_wide_backward gathers from the windows that a pixel lies in, which are up to four.
 KERNEL(max_pool_wide_backward, 256, Resize) {
-    each_pixel(a, [&](int example, int row, int column, int octet, float v[8]) {
+    each_pixel(a, [&](int example, int row, int column, int chunk, float v[8]) {
 #pragma unroll
         for (int j = 0; j < 8; j++) v[j] = 0;
         for (int r = row / 2; r <= (row + 1) / 2 && r < a.z.height; r++)
             for (int c = column / 2; c <= (column + 1) / 2 && c < a.z.width; c++) {
                 float top[8], dy[8];
                 int pixel[8];
-                largest_of_nine(a.x, example, r, c, octet, top, pixel);
-                a.z.get(example, r, c, octet, dy);
+                largest_of_nine(a.x, example, r, c, chunk, top, pixel);
+                a.z.get(example, r, c, chunk, dy);
 #pragma unroll
                 for (int j = 0; j < 8; j++)
                     if (pixel[j] == (row - 2 * r + 1) * 3 + column - 2 * c + 1) v[j] += dy[j];
@@ -205,14 +204,14 @@ KERNEL(max_pool_wide_backward, 256, Resize) {
 // max_pool_backward takes x from the op's input and z from the gradient of its result.
 // An odd last row or column has no part in it.
 KERNEL(max_pool_backward, 256, Resize) {
-    each_pixel(a, [&](int example, int row, int column, int octet, float v[8]) {
+    each_pixel(a, [&](int example, int row, int column, int chunk, float v[8]) {
 #pragma unroll
         for (int j = 0; j < 8; j++) v[j] = 0;
         if (row / 2 >= a.z.height || column / 2 >= a.z.width) return;
         float q[4][8], dy[8];
         int pixel;
-        quad(a.x, example, row / 2, column / 2, octet, q);
-        a.z.get(example, row / 2, column / 2, octet, dy);
+        quad(a.x, example, row / 2, column / 2, chunk, q);
+        a.z.get(example, row / 2, column / 2, chunk, dy);
 #pragma unroll
         for (int j = 0; j < 8; j++) {
             largest(q, j, pixel);
@@ -222,26 +221,26 @@ KERNEL(max_pool_backward, 256, Resize) {
 }
 
 // PixelSums are the sums over the pixels of each example's channels. A block does a few
-// octets of an example.
+// chunks of an example.
 struct PixelSums {
     Tensor x;
     Parts to;
-    int pixels, channels, octets;
+    int pixels, channels, chunks;
 };
 
 KERNEL(sum_pixels, 256, PixelSums) {
-    const Share s = share(a.octets, a.pixels);
-    const int octet = blockIdx.x * a.octets + s.octet;
+    const Share s = share(a.chunks, a.pixels);
+    const int chunk = blockIdx.x * a.chunks + s.chunk;
     float sum[8] = {0, 0, 0, 0, 0, 0, 0, 0}, *sums = (float *)shared_memory;
-    for (int p = 0; 8 * octet < a.channels && p < s.count; p++) {
+    for (int p = 0; 8 * chunk < a.channels && p < s.count; p++) {
         float v[8];
-        get8(a.x, (i64)blockIdx.y * a.pixels + s.row + p * s.rows, octet, v);
+        get8(a.x, (i64)blockIdx.y * a.pixels + s.row + p * s.rows, chunk, v);
 #pragma unroll
         for (int i = 0; i < 8; i++) sum[i] += v[i];
     }
-    add_shares(sums, sum, a.octets);
-    for (int i = threadIdx.x; i < 8 * a.octets; i += 256) {
-        int channel = 8 * blockIdx.x * a.octets + i;
+    add_shares(sums, sum, a.chunks);
+    for (int i = threadIdx.x; i < 8 * a.chunks; i += 256) {
+        int channel = 8 * blockIdx.x * a.chunks + i;
         if (channel < a.channels) give(a.to, blockIdx.y, channel, sums[i]);
     }
 }

@@ -1,6 +1,6 @@
-// Matrix products on the matrix units. One kernel, for each format and size of tile,
-// does all of a network's: convolutions, their gradients by data and by weights
-// and the products of attention differ in where rows and columns come from.
+// Matrix products on the tensor cores. One kernel, for each format and size of tile,
+// does all of a network's: convolutions and their gradients by data and by
+// weights differ in where rows and columns come from.
 #pragma once
 #include "operand.cuh"
 
@@ -8,37 +8,36 @@
 // where the columns are those of taps, tap·channels + channel.
 struct Result {
     void *data;
-    i64 batch, head;
+    i64 batch;
     const float *bias; // by column, or null
-    Divider octets;    // of a tap
+    Divider chunks;    // of a tap
     int type, stride, channels;
-    int whole; // octets may be written whole: the rows are padded
+    int whole; // chunks may be written whole: the rows are padded
     int accumulate;
-    float factor;
 };
 
-// Product is c (+)= factor·a·bᵀ + bias. A format's columns are the operands'
+// Product is c (+)= a·bᵀ + bias. A format's columns are the operands'
 // shared dimension, unless an operand is transposed: then its rows are. The grid is
-// [tiles, heads, batch].
+// [tiles, batch].
 struct Product {
     Operand a, b;
     Result c;
     Divider tiles;     // of columns
     int rows, columns; // of c
-    int depth;         // of the shared dimension, with the octets' padding
+    int depth;         // of the shared dimension, with the chunks' padding
 };
 
 // write adds the block's tile of sums, in shared memory, to the result.
-__device__ inline void write(const Product &a, const float *sums, int pitch, i64 batch, i64 head, int row0, int column0, int rows, int columns, int threads) {
+__device__ inline void write(const Product &a, const float *sums, int pitch, i64 batch, int row0, int column0, int rows, int columns, int threads) {
     const Result &c = a.c;
-    Tensor t = {(char *)c.data + (batch * c.batch + head * c.head) * (c.type == F32 ? 4 : 2), c.stride, c.type};
+    Tensor t = {(char *)c.data + batch * c.batch * (c.type == F32 ? 4 : 2), c.stride, c.type};
     if (!c.whole) {
         // One number a thread, so that neighbours write to the same lines of memory.
         for (int i = threadIdx.x; i < rows * columns; i += threads) {
             int r = i / columns, column = column0 + i % columns;
-            int tap = divide(column / 8, c.octets), channel = column - 8 * tap * c.octets.divisor, at = tap * c.channels + channel;
+            int tap = divide(column / 8, c.chunks), channel = column - 8 * tap * c.chunks.divisor, at = tap * c.channels + channel;
             if (row0 + r >= a.rows || column >= a.columns || channel >= c.channels) continue;
-            float v = c.factor * sums[r * pitch + i % columns];
+            float v = sums[r * pitch + i % columns];
             if (c.bias) v += c.bias[column];
             set(t, row0 + r, at, c.accumulate ? get(t, row0 + r, at) + v : v);
         }
@@ -51,7 +50,7 @@ __device__ inline void write(const Product &a, const float *sums, int pitch, i64
         float v[8];
         const float *s = sums + r * pitch + 8 * o;
 #pragma unroll
-        for (int j = 0; j < 8; j++) v[j] = c.factor * s[j];
+        for (int j = 0; j < 8; j++) v[j] = s[j];
         if (c.bias)
             for (int j = 0; j < min(8, a.columns - column); j++) v[j] += c.bias[column + j];
         if (c.accumulate) {
@@ -66,7 +65,7 @@ __device__ inline void write(const Product &a, const float *sums, int pitch, i64
 
 const int stages = 3;
 
-// Warps multiply with the matrix units of their own: WM·WN of them, each 16·MT rows
+// Warps multiply by mma.sync: WM·WN of them, each 16·MT rows
 // by 8·NT columns of the tile.
 template <class F, bool ta_, bool tb_, int WM, int WN, int MT, int NT>
 struct Warps {
@@ -121,33 +120,32 @@ struct Warps {
     }
 };
 
-#ifdef WARP_GROUPS
-// Groups of four warps have units that multiply 64 rows from shared memory by
-// themselves, while the threads bring what comes next. Only GPUs of capability 9.0
-// have them.
-struct Groups {
+#ifdef WARPGROUPS
+// Warpgroups multiply by wgmma, 64 rows each: the tensor cores read shared memory while the
+// threads load the next k-tile. Only GPUs of capability 9.0 have it.
+struct Warpgroups {
     typedef Bf16 Format;
     static const int rows = 128, columns = 128, threads = 256;
     static const bool ta = false, tb = false;
     float sum[64];
 
-    __device__ inline Groups() {
+    __device__ inline Warpgroups() {
 #pragma unroll
         for (int i = 0; i < 64; i++) sum[i] = 0;
     }
 
-    __device__ inline void copied() { group_seen(); }
+    __device__ inline void copied() { fence_async_proxy(); }
 
     __device__ inline void start(const char *a, const char *b) {
-        const u64 ma = group_matrix(a + threadIdx.x / 128 * 64 * line), mb = group_matrix(b);
-        group_begin(sum);
+        const u64 ma = wgmma_descriptor(a + threadIdx.x / 128 * 64 * line), mb = wgmma_descriptor(b);
+        wgmma_fence(sum);
 #pragma unroll
-        for (int step = 0; step < 4; step++) group_multiply(sum, group_step(ma, step), group_step(mb, step));
-        group_commit();
+        for (int step = 0; step < 4; step++) wgmma(sum, wgmma_advance(ma, step), wgmma_advance(mb, step));
+        wgmma_commit();
     }
 
     template <class TileA, class TileB>
-    __device__ inline void finish(const char *, const char *) { group_wait(sum); }
+    __device__ inline void finish(const char *, const char *) { wgmma_wait(sum); }
 
     __device__ inline void leave(float *to, int pitch) const {
         const int lane = threadIdx.x % 32, row = threadIdx.x / 32 * 16 + lane / 4;
@@ -158,68 +156,66 @@ struct Groups {
 #endif
 
 // multiply computes a tile of the product.
-template <class Units, Access aa, Access ab>
+template <class Mma, Access aa, Access ab>
 __device__ inline void multiply(const Product &a) {
-    typedef Tile<typename Units::Format, Units::rows, Units::ta, aa, Units::threads> TileA;
-    typedef Tile<typename Units::Format, Units::columns, Units::tb, ab, Units::threads> TileB;
+    typedef Tile<typename Mma::Format, Mma::rows, Mma::ta, aa, Mma::threads> TileA;
+    typedef Tile<typename Mma::Format, Mma::columns, Mma::tb, ab, Mma::threads> TileB;
     const int stage = TileA::bytes + TileB::bytes;
     char *shared = (char *)shared_memory;
-    const int down = divide(blockIdx.x, a.tiles), row = down * Units::rows, column = (blockIdx.x - down * a.tiles.divisor) * Units::columns;
-    const int head = blockIdx.y, batch = blockIdx.z;
+    const int down = divide(blockIdx.x, a.tiles), row = down * Mma::rows, column = (blockIdx.x - down * a.tiles.divisor) * Mma::columns;
+    const int batch = blockIdx.y;
 
     TileA ia;
     TileB ib;
-    ia.begin(a.a, batch, head, row, a.rows);
-    ib.begin(a.b, batch, head, column, a.columns);
-    const int slabs = (a.depth + TileA::depth - 1) / TileA::depth;
+    ia.begin(a.a, batch, row, a.rows);
+    ib.begin(a.b, batch, column, a.columns);
+    const int ktiles = (a.depth + TileA::depth - 1) / TileA::depth;
     auto fetch = [&](int s) {
-        if (s < slabs) {
+        if (s < ktiles) {
             ia.fetch(a.a, s, a.depth, shared + s % stages * stage);
             ib.fetch(a.b, s, a.depth, shared + s % stages * stage + TileA::bytes);
         }
-        copies_end();
+        cp_async_commit();
     };
 #pragma unroll
     for (int s = 0; s < stages - 1; s++) fetch(s);
-    Units units;
-    for (int s = 0; s < slabs; s++) {
-        copies_wait<stages - 2>();
-        units.copied();
-        __syncthreads(); // slab s is there, and nobody reads the one before it
+    Mma mma;
+    for (int s = 0; s < ktiles; s++) {
+        cp_async_wait<stages - 2>();
+        mma.copied();
+        __syncthreads(); // k-tile s is there, and nobody reads the one before it
         const char *sa = shared + s % stages * stage, *sb = sa + TileA::bytes;
-        units.start(sa, sb);
+        mma.start(sa, sb);
         fetch(s + stages - 1);
-        units.template finish<TileA, TileB>(sa, sb);
+        mma.template finish<TileA, TileB>(sa, sb);
     }
-    copies_wait<0>();
+    cp_async_wait<0>();
     __syncthreads();
     float *sums = (float *)shared_memory;
-    const int pitch = Units::columns + 4;
-    units.leave(sums, pitch);
+    const int pitch = Mma::columns + 4;
+    mma.leave(sums, pitch);
     __syncthreads();
-    write(a, sums, pitch, batch, head, row, column, Units::rows, Units::columns, Units::threads);
+    write(a, sums, pitch, batch, row, column, Mma::rows, Mma::columns, Mma::threads);
 }
 
-// The tiles that ../product.go chooses from: n and t say which operand is
-// transposed, the numbers are rows and columns. The general ones take
+// The tiles that ../product.go chooses from: NN has both operands as they lie and TT both
+// transposed; the numbers are rows and columns. The general ones take
 // every operand.
 #define PRODUCTS(suffix, Format)                                                                                                    \
     KERNEL(product_nn_128x128_##suffix, 256, Product) { multiply<Warps<Format, false, false, 2, 4, 4, 4>, window, plain>(a); }              \
     KERNEL(product_nn_128x64_##suffix, 128, Product) { multiply<Warps<Format, false, false, 2, 2, 4, 4>, window, plain>(a); }               \
     KERNEL(product_nn_128x16_##suffix, 256, Product) { multiply<Warps<Format, false, false, 8, 1, 1, 2>, window, plain>(a); }               \
-    KERNEL(product_nt_128x64_##suffix, 128, Product) { multiply<Warps<Format, false, true, 2, 2, 4, 4>, plain, plain>(a); }                 \
     KERNEL(product_tt_128x64_##suffix, 128, Product) { multiply<Warps<Format, true, true, 2, 2, 4, 4>, plain, window>(a); }                 \
     KERNEL(product_tt_128x16_##suffix, 256, Product) { multiply<Warps<Format, true, true, 8, 1, 1, 2>, plain, window>(a); }                 \
     KERNEL(product_tt_64x72_##suffix, 128, Product) { multiply<Warps<Format, true, true, 4, 1, 1, 9>, plain, window>(a); }                  \
     KERNEL(product_general_nn_64x32_##suffix, 128, Product) { multiply<Warps<Format, false, false, 4, 1, 1, 4>, general, general>(a); }                 \
-    KERNEL(product_general_nt_64x32_##suffix, 128, Product) { multiply<Warps<Format, false, true, 4, 1, 1, 4>, general, general>(a); }                  \
     KERNEL(product_general_tt_64x32_##suffix, 128, Product) { multiply<Warps<Format, true, true, 4, 1, 1, 4>, general, general>(a); }
-#ifdef MATRIX_UNITS
+#ifdef TENSOR_CORES
 PRODUCTS(bf16, Bf16)
 PRODUCTS(f32, F32x3)
 #endif
-#ifdef WARP_GROUPS
-KERNEL(product_groups_nn_128x128_bf16, 256, Product) { multiply<Groups, window, plain>(a); }
+#ifdef WARPGROUPS
+KERNEL(product_warpgroups_nn_128x128_bf16, 256, Product) { multiply<Warpgroups, window, plain>(a); }
 #endif
 
 // Pack brings a weight [out][in][tap] into the order of an operand: rows of out,
@@ -228,7 +224,7 @@ struct Pack {
     void *to;
     const float *from;
     int type, out, in, taps, exchanged;
-    int run; // octets
+    int run; // chunks
 };
 
 KERNEL(pack, 256, Pack) {

@@ -1,5 +1,5 @@
 // Matrix products in float32 on the CUDA cores alone, for GPUs before capability 8.0, and for
-// those whose matrix units fail the self-check.
+// those whose tensor cores fail the self-check.
 #pragma once
 #include "product.cuh"
 
@@ -29,18 +29,18 @@ __device__ inline void multiply_simt(const Product &a) {
     typedef Side<columns, tb, threads> B;
     char *sa = (char *)shared_memory, *sb = sa + A::bytes;
     const int down = divide(blockIdx.x, a.tiles), row = down * rows, column = (blockIdx.x - down * a.tiles.divisor) * columns;
-    const int head = blockIdx.y, batch = blockIdx.z, y = threadIdx.x / (columns / 4), x = threadIdx.x % (columns / 4);
+    const int batch = blockIdx.y, y = threadIdx.x / (columns / 4), x = threadIdx.x % (columns / 4);
 
     A ia;
     B ib;
-    ia.begin(a.a, batch, head, row, a.rows);
-    ib.begin(a.b, batch, head, column, a.columns);
+    ia.begin(a.a, batch, row, a.rows);
+    ib.begin(a.b, batch, column, a.columns);
     float sum[16] = {};
-    for (int slab = 0; slab * A::depth < a.depth; slab++) {
-        ia.fetch(a.a, slab, a.depth, sa);
-        ib.fetch(a.b, slab, a.depth, sb);
-        copies_end();
-        copies_wait<0>();
+    for (int ktile = 0; ktile * A::depth < a.depth; ktile++) {
+        ia.fetch(a.a, ktile, a.depth, sa);
+        ib.fetch(a.b, ktile, a.depth, sb);
+        cp_async_commit();
+        cp_async_wait<0>();
         __syncthreads();
         float part[16] = {}; // blocked summation keeps the error of long sums small
 #pragma unroll 2
@@ -62,11 +62,10 @@ __device__ inline void multiply_simt(const Product &a) {
 #pragma unroll
     for (int i = 0; i < 16; i++) sums[A::row(y, i / 4) * pitch + B::row(x, i % 4)] = sum[i];
     __syncthreads();
-    write(a, sums, pitch, batch, head, row, column, rows, columns, threads);
+    write(a, sums, pitch, batch, row, column, rows, columns, threads);
 }
 
 KERNEL(product_simt_nn_64x64_f32, 256, Product) { multiply_simt<false, false, 64, 64>(a); }
-KERNEL(product_simt_nt_64x64_f32, 256, Product) { multiply_simt<false, true, 64, 64>(a); }
 KERNEL(product_simt_tt_64x64_f32, 256, Product) { multiply_simt<true, true, 64, 64>(a); }
 KERNEL(product_simt_nn_128x16_f32, 128, Product) { multiply_simt<false, false, 128, 16>(a); }
 KERNEL(product_simt_tt_128x16_f32, 128, Product) { multiply_simt<true, true, 128, 16>(a); }

@@ -3,6 +3,14 @@
 #pragma once
 #include "tensor.cuh"
 
+// over_warp combines a number of each lane of a warp.
+template <class Add>
+__device__ inline float over_warp(float x, Add add) {
+#pragma unroll
+    for (int mask = 16; mask > 0; mask /= 2) x = add(x, shuffle_xor(x, mask));
+    return x;
+}
+
 // add_rows adds up rows of numbers in shared memory and leaves their sum in the first.
 // The threads meet before it reads and after it is done.
 template <class T, class Add>
@@ -29,25 +37,25 @@ __device__ inline T total(T x, Add add) {
     return shared[0];
 }
 
-// Share is what a thread does of an example when a block does some octets of its
-// channels: of one octet every rows-th pixel, from row on. Threads that are left over
+// Share is what a thread does of an example when a block does some chunks of its
+// channels: of one chunk every rows-th pixel, from row on. Threads that are left over
 // have no pixel.
 struct Share {
-    int rows, row, octet;
+    int rows, row, chunk;
     int count; // of pixels
 };
 
-__device__ inline Share share(int octets, int pixels) {
-    int rows = 256 / octets, row = threadIdx.x / octets;
-    return {rows, row, (int)(threadIdx.x % octets), row < rows ? (pixels - row + rows - 1) / rows : 0};
+__device__ inline Share share(int chunks, int pixels) {
+    int rows = 256 / chunks, row = threadIdx.x / chunks;
+    return {rows, row, (int)(threadIdx.x % chunks), row < rows ? (pixels - row + rows - 1) / rows : 0};
 }
 
-// add_shares adds up 8 numbers of each thread over the pixels: sums[8·octet + i].
+// add_shares adds up 8 numbers of each thread over the pixels: sums[8·chunk + i].
 const int shares_bytes = 256 * 8 * 4;
-__device__ inline void add_shares(float *sums, const float v[8], int octets) {
+__device__ inline void add_shares(float *sums, const float v[8], int chunks) {
 #pragma unroll
     for (int i = 0; i < 8; i++) sums[8 * threadIdx.x + i] = v[i];
-    add_rows(sums, 256 / octets, 8 * octets, [](float x, float y) { return x + y; });
+    add_rows(sums, 256 / chunks, 8 * chunks, [](float x, float y) { return x + y; });
 }
 
 // Parts is where an op leaves a vector for each example: part i begins i·stride

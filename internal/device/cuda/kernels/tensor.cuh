@@ -1,6 +1,6 @@
-// Values of a group of examples in memory: [example][pixel][channel], each pixel's
-// channels padded to a multiple of 8. What the padding holds is unspecified, and
-// no kernel lets it into a result.
+// Values of a micro-batch in memory: [example][pixel][channel], each pixel's channels
+// padded to whole chunks. A chunk is 8 channels: 16 bytes in bfloat16. What the padding
+// holds is unspecified, and no kernel lets it into a result.
 #pragma once
 #include "machine.cuh"
 
@@ -48,9 +48,9 @@ __device__ inline void set(const Tensor &t, i64 row, int channel, float v) {
         ((u16 *)t.data)[i] = (u16)round_bf16(v, 0);
 }
 
-// get8 and set8 move the channels 8·octet to 8·octet+7 of a row at once.
-__device__ inline void get8(const Tensor &t, i64 row, int octet, float v[8]) {
-    i64 i = row * t.stride + 8 * octet;
+// get8 and set8 move the channels 8·chunk to 8·chunk+7 of a row at once.
+__device__ inline void get8(const Tensor &t, i64 row, int chunk, float v[8]) {
+    i64 i = row * t.stride + 8 * chunk;
     if (t.type == F32) {
         const float4 *p = (const float4 *)((const float *)t.data + i);
         float4 x = p[0], y = p[1];
@@ -60,8 +60,8 @@ __device__ inline void get8(const Tensor &t, i64 row, int octet, float v[8]) {
     }
 }
 
-__device__ inline void set8(const Tensor &t, i64 row, int octet, const float v[8]) {
-    i64 i = row * t.stride + 8 * octet;
+__device__ inline void set8(const Tensor &t, i64 row, int chunk, const float v[8]) {
+    i64 i = row * t.stride + 8 * chunk;
     if (t.type == F32) {
         float4 *p = (float4 *)((float *)t.data + i);
         p[0] = make_float4(v[0], v[1], v[2], v[3]);

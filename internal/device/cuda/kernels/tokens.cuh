@@ -1,7 +1,6 @@
 // The ops of a transformer, but for its products and its attention. A sequence is a tensor whose
 // rows are the tokens of all examples.
 #pragma once
-#include "attention.cuh"
 #include "pointwise.cuh"
 
 __device__ inline float normal_below(float x) { return 0.5f * erfcf(-0.70710678f * x); }
@@ -39,84 +38,101 @@ KERNEL(patches_backward, 256, Patches) {
     }
 }
 
-// LayerNorm has a warp for each token. y is the result, or its gradient. An example's row of stats
-// has each token's mean and 1/√(variance + eps).
+// LayerNorm has a warp for each token or pixel. y is the result, or its gradient.
 struct LayerNorm {
-    Tensor x, y, dx, stats;
-    int rows, tokens; // of all examples; of one
+    Tensor x, y, dx;
+    Tensor stats;              // each token's mean and 1/√(variance + eps), by example; if absent, the backward pass finds them again
+    const float *gamma, *beta; // may be null
+    int rows, tokens;          // of all examples; of one
+    int channels;
     float eps;
     int accumulate;
 };
 
-// each_octet gives a lane of the warp its octets of a token.
+// each_chunk gives a lane of the warp its chunks of a row of x, and the number of channels in each.
 template <class F>
-__device__ inline void each_octet(const Tensor &x, int row, F f) {
-    for (int octet = threadIdx.x % 32; 8 * octet < x.stride; octet += 32) {
+__device__ inline void each_chunk(const LayerNorm &a, int row, F f) {
+    for (int chunk = threadIdx.x % 32; 8 * chunk < a.channels; chunk += 32) {
         float v[8];
-        get8(x, row, octet, v);
-        f(octet, v);
+        get8(a.x, row, chunk, v);
+        f(chunk, v, a.channels - 8 * chunk);
     }
 }
 
-__device__ inline float warp_sum(float x) { return over_warp(x, [](float x, float y) { return x + y; }); }
+__device__ inline float channel_mean(const LayerNorm &a, float sum) { return over_warp(sum, [](float x, float y) { return x + y; }) / a.channels; }
+
+__device__ inline void moments(const LayerNorm &a, int row, float &mean, float &scale) {
+    float sum = 0, squares = 0;
+    each_chunk(a, row, [&](int, float v[8], int n) {
+        for (int j = 0; j < 8; j++) sum += j < n ? v[j] : 0;
+    });
+    mean = channel_mean(a, sum);
+    each_chunk(a, row, [&](int, float v[8], int n) {
+        for (int j = 0; j < 8; j++) squares += j < n ? (v[j] - mean) * (v[j] - mean) : 0;
+    });
+    scale = 1 / sqrtf(channel_mean(a, squares) + a.eps);
+}
 
 KERNEL(layer_norm, 256, LayerNorm) {
     const int row = blockIdx.x * 8 + threadIdx.x / 32;
     if (row >= a.rows) return;
-    float sum = 0, squares = 0;
-    each_octet(a.x, row, [&](int, float v[8]) {
-        for (int j = 0; j < 8; j++) sum += v[j];
+    float mean, scale;
+    moments(a, row, mean, scale);
+    each_chunk(a, row, [&](int chunk, float v[8], int n) {
+        for (int j = 0; j < 8; j++) {
+            v[j] = (v[j] - mean) * scale;
+            if (a.gamma && j < n) v[j] = fmaf(a.gamma[8 * chunk + j], v[j], a.beta[8 * chunk + j]);
+        }
+        set8(a.y, row, chunk, v);
     });
-    const float mean = warp_sum(sum) / a.x.stride;
-    each_octet(a.x, row, [&](int, float v[8]) {
-        for (int j = 0; j < 8; j++) squares += (v[j] - mean) * (v[j] - mean);
-    });
-    const float scale = 1 / sqrtf(warp_sum(squares) / a.x.stride + a.eps);
-    each_octet(a.x, row, [&](int octet, float v[8]) {
-        for (int j = 0; j < 8; j++) v[j] = (v[j] - mean) * scale;
-        set8(a.y, row, octet, v);
-    });
-    if (threadIdx.x % 32 < 2) set(a.stats, row / a.tokens, row % a.tokens * 2 + threadIdx.x % 2, threadIdx.x % 2 ? scale : mean);
+    if (a.stats.data && threadIdx.x % 32 < 2) set(a.stats, row / a.tokens, row % a.tokens * 2 + threadIdx.x % 2, threadIdx.x % 2 ? scale : mean);
 }
 
 KERNEL(layer_norm_backward, 256, LayerNorm) {
     const int row = blockIdx.x * 8 + threadIdx.x / 32;
     if (row >= a.rows) return;
-    const float mean = get(a.stats, row / a.tokens, row % a.tokens * 2), scale = get(a.stats, row / a.tokens, row % a.tokens * 2 + 1);
-    float sum = 0, dot = 0;
-    each_octet(a.x, row, [&](int octet, float x[8]) {
+    float mean, scale, sum = 0, dot = 0;
+    if (a.stats.data)
+        mean = get(a.stats, row / a.tokens, row % a.tokens * 2), scale = get(a.stats, row / a.tokens, row % a.tokens * 2 + 1);
+    else
+        moments(a, row, mean, scale);
+    // before makes x the normalised numbers, and dy their gradient.
+    const auto before = [&](int chunk, float x[8], float dy[8], int n) {
+        get8(a.y, row, chunk, dy);
+        for (int j = 0; j < 8; j++) x[j] = j < n ? (x[j] - mean) * scale : 0, dy[j] = j >= n ? 0 : a.gamma ? a.gamma[8 * chunk + j] * dy[j] : dy[j];
+    };
+    each_chunk(a, row, [&](int chunk, float x[8], int n) {
         float dy[8];
-        get8(a.y, row, octet, dy);
-        for (int j = 0; j < 8; j++) sum += dy[j], dot += dy[j] * ((x[j] - mean) * scale);
+        before(chunk, x, dy, n);
+        for (int j = 0; j < 8; j++) sum += dy[j], dot += dy[j] * x[j];
     });
-    sum = warp_sum(sum) / a.x.stride, dot = warp_sum(dot) / a.x.stride;
-    each_octet(a.x, row, [&](int octet, float x[8]) {
+    sum = channel_mean(a, sum), dot = channel_mean(a, dot);
+    each_chunk(a, row, [&](int chunk, float x[8], int n) {
         float dy[8], dx[8] = {};
-        get8(a.y, row, octet, dy);
-        if (a.accumulate) get8(a.dx, row, octet, dx);
-        for (int j = 0; j < 8; j++) dx[j] += scale * (dy[j] - sum - (x[j] - mean) * scale * dot);
-        set8(a.dx, row, octet, dx);
+        before(chunk, x, dy, n);
+        if (a.accumulate) get8(a.dx, row, chunk, dx);
+        for (int j = 0; j < 8; j++) dx[j] += scale * (dy[j] - sum - x[j] * dot);
+        set8(a.dx, row, chunk, dx);
     });
 }
 
 // Mix makes token r of y from those of x, token t with the weight r·row_step + t·token_step.
 struct Mix {
-    Octets y;
+    Chunks y;
     Tensor x;
     const float *weights;
     int rows, tokens, row_step, token_step;
 };
 
 KERNEL(mix_tokens, 256, Mix) {
-    const int octets = a.x.stride / 8;
-    each(a.y, [&](int i, float v[8]) {
-        const int row = i / octets % a.rows, example = i / octets / a.rows;
+    each(a.y, [&](int token, int chunk, float v[8]) {
+        const int row = token % a.rows, example = token / a.rows;
         for (int j = 0; j < 8; j++) v[j] = 0;
         for (int t = 0; t < a.tokens; t++) {
             const float weight = a.weights[row * a.row_step + t * a.token_step];
             if (weight == 0) continue;
             float x[8];
-            get8(a.x, example * a.tokens + t, i % octets, x);
+            get8(a.x, example * a.tokens + t, chunk, x);
             for (int j = 0; j < 8; j++) v[j] += weight * x[j];
         }
     });

@@ -193,9 +193,10 @@ API cuModuleGetFunction(const emulation::Kernel **function, void *, const char *
 }
 API cuFuncLoad(emulation::Kernel *k) { return interrupted() ? CAPTURE_UNSUPPORTED : (k->loaded = true, OK); }
 // It allows what a block may have on every GPU that a kernel is for: the least is that of capability
-// 8.6 or, without matrix units, of 7.5. The convolutions by groups of warps are for 9.0 alone.
+// 8.6 or, without tensor cores, of 7.5. Convolutions and attention are planned for the GPU at hand.
 API cuFuncSetAttribute(emulation::Kernel *k, int attribute, int value) {
-    const int most = capability() < 80 ? 64 : strncmp(k->name, "convolution_", 12) ? 99 : 227;
+    const bool planned = !strncmp(k->name, "convolution_", 12) || !strncmp(k->name, "attention_", 10);
+    const int most = capability() < 80 ? 64 : planned && capability() == 90 ? 227 : planned && capability() == 80 ? 163 : 99;
     if (attribute != 8 || value > most << 10) return INVALID_VALUE;
     return k->shared = std::max(k->shared, value), OK; // all GPUs share the kernel
 }

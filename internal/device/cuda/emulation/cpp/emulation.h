@@ -12,6 +12,7 @@
 
 struct uint3 { u32 x, y, z; };
 struct alignas(16) uint4 { u32 x, y, z, w; };
+struct alignas(8) float2 { float x, y; };
 struct alignas(16) float4 { float x, y, z, w; };
 inline uint4 make_uint4(u32 x, u32 y, u32 z, u32 w) { return {x, y, z, w}; }
 inline float4 make_float4(float x, float y, float z, float w) { return {x, y, z, w}; }
@@ -43,14 +44,14 @@ bool allocated(const void *at, size_t bytes);
 // each of them brought, when all have come.
 typedef void (*Meeting)(void **lanes);
 void meet(Meeting, void *mine);
-void block_barrier(void **), fragments(void **), transposed(void **), product_bf16(void **), product_tf32(void **), product_group(void **);
+void block_barrier(void **), fragments(void **), transposed(void **), product_bf16(void **), product_tf32(void **), product_wgmma(void **);
 
 struct Load { u32 *r; const void *row; };
 struct Product { float *c; const u32 *a; u32 b[2]; };
-struct GroupProduct { float *c; u64 a, b; const u32 *registers; int columns; }; // a lies in the registers, if there are any
+struct Wgmma { float *c; u64 a, b; const u32 *registers; int columns; }; // a lies in the registers, if there are any
 
 void copy_wait(int newest);
-void begin_product(GroupProduct), product_wait(int newest);
+void begin_product(Wgmma), product_wait(int newest);
 
 } // namespace emulation
 
@@ -60,47 +61,47 @@ void begin_product(GroupProduct), product_wait(int newest);
     static void name(const Args &a)
 #define RESIDENT_KERNEL(name, threads, blocks, Args) KERNEL(name, threads, Args)
 
-void copy16(void *shared, const void *global, int bytes);
-inline void copy16_cached(void *shared, const void *global, int bytes) { copy16(shared, global, bytes); }
-void copies_end();
+void cp_async(void *shared, const void *global, int bytes);
+inline void cp_async_cached(void *shared, const void *global, int bytes) { cp_async(shared, global, bytes); }
+void cp_async_commit();
 template <int n>
-inline void copies_wait() { emulation::copy_wait(n); }
+inline void cp_async_wait() { emulation::copy_wait(n); }
 
 inline void __syncthreads() { emulation::meet(emulation::block_barrier, nullptr); }
 
-inline void load_fragments(u32 r[4], const void *row) {
+inline void ldmatrix(u32 r[4], const void *row) {
     emulation::Load l{r, row};
     emulation::meet(emulation::fragments, &l);
 }
-inline void load_transposed(u32 r[4], const void *row) {
+inline void ldmatrix_trans(u32 r[4], const void *row) {
     emulation::Load l{r, row};
     emulation::meet(emulation::transposed, &l);
 }
-inline void multiply_bf16(float c[4], const u32 a[4], u32 b0, u32 b1) {
+inline void mma_bf16(float c[4], const u32 a[4], u32 b0, u32 b1) {
     emulation::Product p{c, a, {b0, b1}};
     emulation::meet(emulation::product_bf16, &p);
 }
-inline void multiply_tf32(float c[4], const u32 a[4], u32 b0, u32 b1) {
+inline void mma_tf32(float c[4], const u32 a[4], u32 b0, u32 b1) {
     emulation::Product p{c, a, {b0, b1}};
     emulation::meet(emulation::product_tf32, &p);
 }
 
-#define WARP_GROUPS
-// A matrix is its address here, for the units exchange pieces by bits of the address. They
-// begin at the last moment, group_wait, and multiply what has been committed.
-inline u64 group_matrix(const void *shared) { return (u64)shared; }
-inline u64 group_step(u64 matrix, int step) { return matrix + 32 * step; }
-inline void group_begin(float *) {}
-inline void group_multiply(float c[64], u64 a, u64 b) { emulation::begin_product({c, a, b, nullptr, 128}); }
+#define WARPGROUPS
+// A matrix is its address here, for the tensor cores swizzle pieces by bits of the address. They
+// begin at the last moment, wgmma_wait, and multiply what has been committed.
+inline u64 wgmma_descriptor(const void *shared) { return (u64)shared; }
+inline u64 wgmma_advance(u64 matrix, int step) { return matrix + 32 * step; }
+inline void wgmma_fence(float *) {}
+inline void wgmma(float c[64], u64 a, u64 b) { emulation::begin_product({c, a, b, nullptr, 128}); }
 template <int size>
-inline void group_multiply(float (&c)[size], const u32 (&a)[4], u64 b) { emulation::begin_product({c, 0, b, a, 2 * size}); }
-void group_commit();
+inline void wgmma(float (&c)[size], const u32 (&a)[4], u64 b) { emulation::begin_product({c, 0, b, a, 2 * size}); }
+void wgmma_commit();
 template <int n = 0>
-inline void group_wait(float *) { emulation::product_wait(n); }
-void group_seen();
+inline void wgmma_wait(float *) { emulation::product_wait(n); }
+void fence_async_proxy();
 
 template <class T>
-inline T from_lane(T x, int mask) {
+inline T shuffle_xor(T x, int mask) {
     struct Exchange { T mine, got; int mask; } e{x, x, mask};
     emulation::meet([](void **lanes) {
         for (int l = 0; l < 32; l++) {

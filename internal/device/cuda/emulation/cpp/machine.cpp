@@ -98,9 +98,9 @@ struct Warp {
     void *brought[32];
     std::deque<Copy> copies[32];
     int groups[32];
-    bool unseen[32]; // copies that have come and that group_seen has not shown to the groups' units
-    std::vector<GroupProduct> products[32];          // since the last commit
-    std::deque<std::vector<GroupProduct>> commits[32]; // under way
+    bool unseen[32]; // copies that have come and that fence_async_proxy has not shown to wgmma
+    std::vector<Wgmma> products[32];          // since the last commit
+    std::deque<std::vector<Wgmma>> commits[32]; // under way
 };
 
 // A multiprocessor's memory is used again by launch after launch. The stacks'
@@ -284,7 +284,7 @@ void transposed(void **lanes) {
         }
 }
 
-// truncated is x + y as the matrix units round it, towards 0.
+// truncated is x + y as the tensor cores round it, towards 0.
 static inline float truncated(float x, float y) {
     double sum = (double)x + y;
     float r = sum;
@@ -335,23 +335,23 @@ void product_tf32(void **lanes) {
 
 // row reads 16 numbers of a row of 128 bytes.
 static void row(float to[16], u64 matrix, int row) {
-    if (matrix % 1024 > 96) fail("a group's matrix at %p does not begin at a multiple of 1024", (void *)matrix);
+    if (matrix % 1024 > 96) fail("a matrix of wgmma at %p does not begin at a multiple of 1024", (void *)matrix);
     for (int half = 0; half < 2; half++) {
         u64 at = matrix + 128 * row + 16 * half;
         at ^= (at >> 7 & 7) << 4;
-        if (!in_shared((void *)at)) fail("a group's matrix at %p is not in shared memory", (void *)matrix);
+        if (!in_shared((void *)at)) fail("a matrix of wgmma at %p is not in shared memory", (void *)matrix);
         for (int k = 0; k < 8; k++) to[8 * half + k] = __uint_as_float((u32)((const u16 *)at)[k] << 16);
     }
 }
 
-// product_group does the part of one of the group's four warps.
-void product_group(void **lanes) {
-    const GroupProduct *p = (GroupProduct *)lanes[0];
+// product_wgmma does the part of one of a warpgroup's four warps.
+void product_wgmma(void **lanes) {
+    const Wgmma *p = (Wgmma *)lanes[0];
     for (u32 t = 0; t < blockDim.x; t++)
-        if (warp[(int)(t / 32) - (int)(first / 32)].unseen[t % 32]) fail("a group multiplies what thread %u has copied and not shown to its units", t);
+        if (warp[(int)(t / 32) - (int)(first / 32)].unseen[t % 32]) fail("wgmma reads what thread %u has copied and not fenced", t);
     alignas(16) float a[16][16], b[16][8], column[16];
     if (p->registers)
-        for (int l = 0; l < 32; l++) left_fragment(a, l, ((GroupProduct *)lanes[l])->registers);
+        for (int l = 0; l < 32; l++) left_fragment(a, l, ((Wgmma *)lanes[l])->registers);
     else
         for (int m = 0; m < 16; m++) row(a[m], p->a, first / 32 % 4 * 16 + m);
     for (int from = 0; from < p->columns; from += 8) {
@@ -361,34 +361,34 @@ void product_group(void **lanes) {
         }
         Product parts[32];
         void *each[32];
-        for (int l = 0; l < 32; l++) parts[l].c = ((GroupProduct *)lanes[l])->c + from / 2, each[l] = parts + l;
+        for (int l = 0; l < 32; l++) parts[l].c = ((Wgmma *)lanes[l])->c + from / 2, each[l] = parts + l;
         product<16>(each, a, b);
     }
 }
 
-void begin_product(GroupProduct p) { warp->products[lane].push_back(p); }
+void begin_product(Wgmma p) { warp->products[lane].push_back(p); }
 
 void product_wait(int newest) {
     for (auto &commits = warp->commits[lane]; (int)commits.size() > newest; commits.pop_front())
-        for (GroupProduct &p : commits.front()) meet(product_group, &p);
+        for (Wgmma &p : commits.front()) meet(product_wgmma, &p);
 }
 
 } // namespace emulation
 
-// copy16 leaves NaN until copies_wait, for the hardware may be late as well.
-void copy16(void *shared, const void *global, int bytes) {
+// cp_async leaves NaN until cp_async_wait, for the hardware may be late as well.
+void cp_async(void *shared, const void *global, int bytes) {
     using namespace emulation;
-    if ((size_t)shared % 16 || (size_t)global % 16) fail("copy16 from %p to %p: not both are multiples of 16", global, shared);
-    if (!in_shared(shared)) fail("copy16 to %p, which is not in shared memory", shared);
-    if (bytes < 0 || bytes > 16) fail("copy16 of %d bytes", bytes);
-    if (bytes && !allocated(global, bytes)) fail("copy16 of %d bytes from %p, which is outside all allocations", bytes, global);
+    if ((size_t)shared % 16 || (size_t)global % 16) fail("cp_async from %p to %p: not both are multiples of 16", global, shared);
+    if (!in_shared(shared)) fail("cp_async to %p, which is not in shared memory", shared);
+    if (bytes < 0 || bytes > 16) fail("cp_async of %d bytes", bytes);
+    if (bytes && !allocated(global, bytes)) fail("cp_async of %d bytes from %p, which is outside all allocations", bytes, global);
     memset(shared, 0xff, 16);
     warp->copies[lane].push_back({shared, global, bytes, warp->groups[lane]});
 }
-void copies_end() { emulation::warp->groups[emulation::lane]++; }
+void cp_async_commit() { emulation::warp->groups[emulation::lane]++; }
 
-void group_seen() { emulation::warp->unseen[emulation::lane] = false; }
-void group_commit() {
+void fence_async_proxy() { emulation::warp->unseen[emulation::lane] = false; }
+void wgmma_commit() {
     using namespace emulation;
     warp->commits[lane].push_back(std::exchange(warp->products[lane], {}));
 }

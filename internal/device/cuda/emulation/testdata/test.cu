@@ -18,18 +18,18 @@ template <bool bf16, bool transpose>
 __device__ inline void product(const Args &a) {
     const int row = a.size / 24, lane = threadIdx.x; // bytes of a row
     char *as = (char *)shared_memory, *bs = as + 16 * row;
-    for (int i = 16 * lane; i < a.size; i += 16 * 32) copy16(as + i, a.in + i, 16);
-    copies_end();
-    copies_wait<0>();
+    for (int i = 16 * lane; i < a.size; i += 16 * 32) cp_async(as + i, a.in + i, 16);
+    cp_async_commit();
+    cp_async_wait<0>();
     __syncthreads();
     float c[4] = {0, 0, 0, 0};
     for (int k = 0; k < row; k += 32) {
         u32 x[4], y[4];
-        load_fragments(x, as + lane % 16 * row + k + lane / 16 * 16);
-        if (transpose) load_transposed(y, bs + (k / 2 + lane % 16) * 16);
-        else load_fragments(y, bs + lane % 8 * row + k + lane / 8 % 2 * 16);
-        if (bf16) multiply_bf16(c, x, y[0], y[1]);
-        else multiply_tf32(c, x, y[0], y[1]);
+        ldmatrix(x, as + lane % 16 * row + k + lane / 16 * 16);
+        if (transpose) ldmatrix_trans(y, bs + (k / 2 + lane % 16) * 16);
+        else ldmatrix(y, bs + lane % 8 * row + k + lane / 8 % 2 * 16);
+        if (bf16) mma_bf16(c, x, y[0], y[1]);
+        else mma_tf32(c, x, y[0], y[1]);
     }
     for (int i = 0; i < 4; i++) a.out[(lane / 4 + i / 2 * 8) * 8 + lane % 4 * 2 + i % 2] = c[i];
 }
@@ -41,7 +41,7 @@ KERNEL(product_tf32, 32, Args) { product<false, false>(a); }
 KERNEL(sum, 64, Args) {
     __shared__ float warps[2];
     float x = ((const float *)a.in)[blockIdx.x * blockDim.x + threadIdx.x];
-    for (int mask = 16; mask; mask /= 2) x += from_lane(x, mask);
+    for (int mask = 16; mask; mask /= 2) x += shuffle_xor(x, mask);
     if (threadIdx.x % 32 == 0) warps[threadIdx.x / 32] = x;
     __syncthreads();
     a.out[blockIdx.x * blockDim.x + threadIdx.x] = warps[0] + warps[1];
@@ -55,11 +55,11 @@ KERNEL(convert, 32, Args) {
 
 // The last group of copies has not come when the first is there.
 KERNEL(early, 32, Args) {
-    copy16(shared_memory + threadIdx.x, a.in, 4);
-    copies_end();
-    copy16(shared_memory + 32 + threadIdx.x, a.in, 16);
-    copies_end();
-    copies_wait<1>();
+    cp_async(shared_memory + threadIdx.x, a.in, 4);
+    cp_async_commit();
+    cp_async(shared_memory + 32 + threadIdx.x, a.in, 16);
+    cp_async_commit();
+    cp_async_wait<1>();
     for (int i = 0; i < 2; i++)
         for (int j = 0; j < 2; j++) a.out[4 * threadIdx.x + 2 * i + j] = ((float *)(shared_memory + 32 * i + threadIdx.x))[j];
 }
@@ -71,8 +71,8 @@ KERNEL(hasty, 64, Args) {
     a.out[blockIdx.x * 64 + threadIdx.x] = x[threadIdx.x ^ 32];
 }
 
-KERNEL(misaligned, 32, Args) { copy16(shared_memory, a.in + 4 * threadIdx.x, 16); }
-KERNEL(outside, 32, Args) { copy16(shared_memory, a.in + 16 * threadIdx.x, 16); }
+KERNEL(misaligned, 32, Args) { cp_async(shared_memory, a.in + 4 * threadIdx.x, 16); }
+KERNEL(outside, 32, Args) { cp_async(shared_memory, a.in + 16 * threadIdx.x, 16); }
 KERNEL(crooked, 32, Args) { *(uint4 *)(a.out + threadIdx.x) = make_uint4(0, 0, 0, 0); }
 KERNEL(stray, 32, Args) { a.out[threadIdx.x << 20] = 0; }
 KERNEL(before, 32, Args) { a.out[-1 - (int)threadIdx.x] = 0; }
@@ -81,18 +81,18 @@ KERNEL(uneven, 64, Args) {
     if (threadIdx.x < 32) __syncthreads();
 }
 KERNEL(divided, 32, Args) {
-    if (threadIdx.x != 7) from_lane(0, 1);
+    if (threadIdx.x != 7) shuffle_xor(0, 1);
 }
 KERNEL(unseen, 128, Args) {
     float c[64] = {};
-    copy16(shared_memory, a.in, 16);
-    copies_end();
-    copies_wait<0>();
+    cp_async(shared_memory, a.in, 16);
+    cp_async_commit();
+    cp_async_wait<0>();
     __syncthreads();
-    group_begin(c);
-    group_multiply(c, group_matrix(shared_memory), group_matrix(shared_memory));
-    group_commit();
-    group_wait(c);
+    wgmma_fence(c);
+    wgmma(c, wgmma_descriptor(shared_memory), wgmma_descriptor(shared_memory));
+    wgmma_commit();
+    wgmma_wait(c);
 }
 
 extern "C" {

@@ -7,12 +7,11 @@ import (
 	"github.com/dploda/dploda/internal/device"
 )
 
-// GPUs of capability 9.0 multiply faster by groups of warps. They are told where
-// matrices lie in a form that no other GPU knows, so the two ways are compared when
-// the device is opened.
+// GPUs of capability 9.0 multiply faster by warpgroups of four warps (wgmma). These are told where matrices lie
+// in a form that no other GPU knows, so they are compared with single warps (mma.sync) when the device is opened.
 
-// tryGroups makes products run by groups of warps if these give what single warps do.
-func (d *gpu) tryGroups() error {
+// tryWarpgroups makes products run by warpgroups if these give what single warps do.
+func (d *gpu) tryWarpgroups() error {
 	if d.about.Major != 9 || d.about.Minor != 0 || d.Precision != BFloat16 {
 		return nil
 	}
@@ -20,27 +19,27 @@ func (d *gpu) tryGroups() error {
 	if err != nil {
 		return err
 	}
-	d.groups = true // for the trial
+	d.warpgroups = true // for the trial
 	groups, err := d.trial()
 	if err != nil {
-		return fmt.Errorf("cuda: products by groups of warps: %w", err)
+		return fmt.Errorf("cuda: products by warpgroups: %w", err)
 	}
 	difference := 0.0
 	for i, w := range warps {
 		difference = max(difference, math.Abs(float64(groups[i]-w))/max(1, math.Abs(float64(w))))
 	}
 	// Both round sums of the same products to bfloat16.
-	if d.groups = difference <= 0.02; !d.groups {
-		d.wrong = fmt.Errorf("products by groups of warps are not used, for they differ by up to %.2g from those of single warps", difference)
+	if d.warpgroups = difference <= 0.02; !d.warpgroups {
+		d.wrong = fmt.Errorf("products by warpgroups are not used, for they differ by up to %.2g from those of single warps", difference)
 	}
 	return nil
 }
 
-// WrongGroups says how the groups of warps of a device of [New] compute wrongly, or nil: it
+// WrongWarpgroups says how the warpgroups of a device of [New] compute wrongly, or nil: it
 // does without them, and is slower.
-func WrongGroups(d device.Device) error { return d.(*gpu).wrong }
+func WrongWarpgroups(d device.Device) error { return d.(*gpu).wrong }
 
-// trial convolves images in the two ways of groups, with an adapter from patches and then as a plain product.
+// trial convolves images in the two ways of warpgroups, with an adapter from patches and then as a plain product.
 // The images fill a tile of each, so that all warps have rows.
 func (d *gpu) trial() ([]float32, error) {
 	const in, out, rank, side = 16, 128, 8, 8

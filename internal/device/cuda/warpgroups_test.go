@@ -11,17 +11,17 @@ import (
 	"github.com/dploda/dploda/internal/device/cuda/emulation"
 )
 
-// TestGroupsOfWarps: a GPU of capability 9.0 passes the comparison, and uses them.
-func TestGroupsOfWarps(t *testing.T) {
+// TestWarpgroups: a GPU of capability 9.0 passes the comparison, and uses them.
+func TestWarpgroups(t *testing.T) {
 	d := emulated(t, Options{Precision: BFloat16, Lanes: 4})
-	if !d.(*gpu).groups || WrongGroups(d) != nil || !strings.HasPrefix(d.Kind(), "cuda-sm90a-bf16") {
-		t.Errorf("%s does without groups of warps", d.Kind())
+	if !d.(*gpu).warpgroups || WrongWarpgroups(d) != nil || !strings.HasPrefix(d.Kind(), "cuda-sm90a-bf16") {
+		t.Errorf("%s does without warpgroups", d.Kind())
 	}
 }
 
-// TestWrongGroupsAreNotUsed has a GPU on which only the last of a tile's eight warps
+// TestWrongWarpgroupsAreNotUsed has a GPU on which only the last of a tile's eight warps
 // computes rightly.
-func TestWrongGroupsAreNotUsed(t *testing.T) {
+func TestWrongWarpgroupsAreNotUsed(t *testing.T) {
 	table, err := driver.Open(emulation.Library(t))
 	if err != nil {
 		t.Fatal(err)
@@ -30,7 +30,7 @@ func TestWrongGroupsAreNotUsed(t *testing.T) {
 	var groups driver.Function
 	faulty.Function = func(m driver.Module, name string) (driver.Function, error) {
 		f, err := table.Function(m, name)
-		if strings.HasPrefix(name, "product_groups") {
+		if strings.HasPrefix(name, "product_warpgroups") {
 			groups = f
 		}
 		return f, err
@@ -41,7 +41,7 @@ func TestWrongGroupsAreNotUsed(t *testing.T) {
 		}
 		again := *(*productArgs)(unsafe.Pointer(unsafe.SliceData(l.Args)))
 		again.rows -= 16 // a warp's
-		again.c.factor = 2
+		again.c.accumulate = 1
 		l.Args = asBytes([]productArgs{again})
 		return table.Launch(s, l)
 	}
@@ -49,20 +49,28 @@ func TestWrongGroupsAreNotUsed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if groups == (driver.Function{}) || d.(*gpu).groups || WrongGroups(d) == nil {
-		t.Errorf("%s trusts groups of warps that compute wrongly", d.Kind())
+	if groups == (driver.Function{}) || d.(*gpu).warpgroups || WrongWarpgroups(d) == nil {
+		t.Errorf("%s trusts warpgroups that compute wrongly", d.Kind())
 	}
 }
 
-// TestAWrongConvolutionIsNotUsed has a GPU whose convolutions by groups leave the adapter out.
+// TestAWrongConvolutionIsNotUsed has a GPU whose convolutions by warpgroups leave the adapter out.
 func TestAWrongConvolutionIsNotUsed(t *testing.T) {
 	table, err := driver.Open(emulation.Library(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	faulty := *table
+	var wrong driver.Function
+	faulty.Function = func(m driver.Module, name string) (driver.Function, error) {
+		f, err := table.Function(m, name)
+		if strings.HasPrefix(name, "convolution_wgmma") {
+			wrong = f
+		}
+		return f, err
+	}
 	faulty.Launch = func(s driver.Stream, l driver.Launch) error {
-		if len(l.Args) == int(unsafe.Sizeof(convolutionArgs{})) {
+		if l.Function == wrong {
 			args := *(*convolutionArgs)(unsafe.Pointer(unsafe.SliceData(l.Args)))
 			args.scale = 0
 			l.Args = asBytes([]convolutionArgs{args})
@@ -73,7 +81,7 @@ func TestAWrongConvolutionIsNotUsed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if d.(*gpu).groups || WrongGroups(d) == nil {
+	if d.(*gpu).warpgroups || WrongWarpgroups(d) == nil {
 		t.Errorf("%s trusts convolutions that compute wrongly", d.Kind())
 	}
 }
