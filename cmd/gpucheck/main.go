@@ -29,6 +29,7 @@ type options struct {
 	python    string
 	dploda    string
 	encoder   string
+	op, cubin string
 
 	stages []stage
 	json   string
@@ -55,6 +56,9 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	}
 	if o.child != "" {
 		return serve(o, out)
+	}
+	if o.op != "" {
+		return oneOp(o, out)
 	}
 	program, err := os.Executable()
 	if err != nil {
@@ -83,6 +87,8 @@ func parse(args []string) (*options, error) {
 	f.StringVar(&o.dploda, "dploda", "", "the `PROGRAM` for the whole run, a GPU build (default: dploda beside gpucheck, or in the PATH)")
 	f.StringVar(&o.encoder, "encoder", "", "the `FOLDER` of a DINOv2, such as facebook/dinov2-small (default: a tiny one of random weights)")
 	f.StringVar(&o.json, "json", "", "write everything to this `FILE`, again after each check")
+	f.StringVar(&o.op, "op", "", "in place of the stages, run this `OP` with its sizes, for tools/tunekernel.py")
+	f.StringVar(&o.cubin, "cubin", "", "check and time --op with the kernels of this `FILE`")
 	f.StringVar(&o.child, "child", "", "")
 	only := f.String("only", "", "run these `STAGES` alone, as in find,speed")
 	skip := f.String("skip", "", "leave these `STAGES` out")
