@@ -56,7 +56,7 @@ func TestABaseThatOnlyTheOperatorHas(t *testing.T) {
 	o.ok("fetch", j.Job.Short(), "--out", there)
 	want, got := contents(t, filepath.Join(here, "share")), contents(t, filepath.Join(there, "share"))
 	for name := range want {
-		if name != "report.json" && name != "report.html" && want[name] != got[name] { // they tell times
+		if name != "report.json" && name != "report.html" && name != "SHA256SUMS" && want[name] != got[name] { // they depend on times
 			t.Errorf("%s differs", name)
 		}
 	}

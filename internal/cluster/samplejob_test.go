@@ -18,12 +18,14 @@ import (
 
 	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/format/sums"
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/network/wire"
 	"github.com/dploda/dploda/internal/replica/jobs"
 	"github.com/dploda/dploda/internal/replica/peer"
 	"github.com/dploda/dploda/internal/run/evaluate/retrain"
+	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/sampling"
 	"github.com/dploda/dploda/worker"
 )
@@ -69,7 +71,9 @@ func (s *testSite) results(j api.Job) string {
 func requireFilesOf(t *testing.T, want, got string) {
 	t.Helper()
 	err := fs.WalkDir(os.DirFS(want), ".", func(name string, d fs.DirEntry, err error) error {
-		if err == nil && !d.IsDir() && !bytes.Equal(must(os.ReadFile(filepath.Join(want, name))), must(os.ReadFile(filepath.Join(got, name)))) {
+		if name == sums.File { // which also has the job's report
+			_, err = privacy.VerifyAny(got, nil)
+		} else if err == nil && !d.IsDir() && !bytes.Equal(must(os.ReadFile(filepath.Join(want, name))), must(os.ReadFile(filepath.Join(got, name)))) {
 			t.Errorf("%s differs", name)
 		}
 		return err

@@ -149,7 +149,7 @@ func drawInPyTorch(t *testing.T, python, script string, spec *config.RunSpec, op
 	share, example := filepath.Join(opts.Out, "share"), filepath.Join("..", "..", "..", "examples", "python", "sample.py")
 	pipeline, shared := export(sampling.ExportDiffusers), filesUnder(t, share)
 	for name, content := range filesUnder(t, pipeline) {
-		if name != "README.md" && !bytes.Equal(content, shared[name]) {
+		if name != "README.md" && name != "SHA256SUMS" && !bytes.Equal(content, shared[name]) {
 			t.Errorf("share/ has another %s than the export", name)
 		}
 	}
