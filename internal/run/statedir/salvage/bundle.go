@@ -9,13 +9,13 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/format/jsonfile"
 	"github.com/dploda/dploda/internal/system/disk"
 )
@@ -49,15 +49,12 @@ type Bundle struct {
 	SiteKey    []byte                      // of the image tags; nil if the ledger knows no version
 	Tags       map[ledger.VersionID][]byte // files
 	Joint      map[string][]byte           // by their endings, those of jointFiles that the state folder had
-	Withdrawn  map[string][]byte           // the files that record withdrawn patients, by their names
+	Withdrawn  map[string][]byte           // the files that record withdrawn patients, by their paths
 	RunFiles
 }
 
 // jointFiles are the endings of the files with which a site of a joint run withdraws.
 var jointFiles = []string{"withdrawal", "login"}
-
-// withdrawnName matches the files in domains/ that record withdrawn patients.
-var withdrawnName = regexp.MustCompile(`^\w[\w.@-]*\.withdrawn$`)
 
 func jointPath(state, run, ending string) string {
 	return filepath.Join(state, "sites", run+"."+ending)
@@ -243,7 +240,7 @@ func (b *Bundle) check() (err error) {
 		}
 	}
 	for name := range b.Withdrawn {
-		if !withdrawnName.MatchString(name) || b.SiteKey == nil {
+		if !tags.IsWithdrawal(name) || !filepath.IsLocal(name) || b.SiteKey == nil {
 			return errors.New("the exported checkpoint has a withdrawal of an impossible name, or lacks its key")
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/system/disk"
+	"github.com/dploda/dploda/internal/data/tags"
 )
 
 // Export packs the newest whole checkpoint of a run; run may be "" where the state
@@ -89,19 +89,13 @@ func (l *Listing) Export(run string, given RunFiles) (b *Bundle, notes []string,
 
 // withdrawn reads the files that record withdrawn patients; nil if there are none.
 func (l *Listing) withdrawn() (files map[string][]byte, _ error) {
-	folder := filepath.Join(l.State, "domains")
-	entries, err := disk.Entries(folder)
-	if err != nil {
+	paths, err := tags.Withdrawals(l.State)
+	if paths == nil || err != nil {
 		return nil, err
 	}
-	for _, e := range entries {
-		if !withdrawnName.MatchString(e.Name()) {
-			continue
-		}
-		if files == nil {
-			files = map[string][]byte{}
-		}
-		if files[e.Name()], err = os.ReadFile(filepath.Join(folder, e.Name())); err != nil {
+	files = map[string][]byte{}
+	for _, path := range paths {
+		if files[path], err = os.ReadFile(filepath.Join(l.State, path)); err != nil {
 			return nil, err
 		}
 	}

@@ -188,7 +188,7 @@ func (b *Bundle) tags(dir string) error {
 		return err
 	}
 	for name, content := range b.Withdrawn {
-		if err := os.WriteFile(filepath.Join(dir, "domains", name), content, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
 			return err
 		}
 	}
