@@ -7,6 +7,7 @@ data:
   class_names: [basophil, eosinophil, erythroblast, immature-granulocyte, lymphocyte, monocyte, neutrophil, platelet]
   nominal_size: 13674
 base: builtin:general
+encoder: none
 methods: [default, direct, loda, lora, full]
 epsilons: [1, 10]
 shares: [0.1, 1]
@@ -32,3 +33,6 @@ evaluate:
   epochs: 12
   batch: 32
   learning_rate: 2e-3
+  replicas: 1
+  augment_skip: 0
+  label_smoothing: 0

@@ -31,3 +31,6 @@ evaluate:
   epochs: 8
   batch: 32
   learning_rate: 2e-3
+  replicas: 1
+  augment_skip: 0
+  label_smoothing: 0

@@ -16,7 +16,9 @@ import (
 	"github.com/dploda/dploda/internal/command/compare"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/run/runner"
+	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/internal/system/watch"
 )
 
@@ -27,25 +29,32 @@ type compareFlags struct {
 	clusterFlags
 	out, data, state string
 	dryRun, measure  bool
+	sweep            []string
+	seeds            int
+	tuneAdapters     bool
 }
 
 func newCompare() *cobra.Command {
 	var f compareFlags
 	cmd := &cobra.Command{
 		Use:   "compare CONFIG",
-		Short: "Compare methods across ε and data set sizes",
-		Long: `compare runs a grid of methods, ε, shares of the images and seeds, and writes tables,
-plots and a page. It says first what that costs in hours and, for private images, in ε:
-each cell is a run that is charged to the data domain, and none begins unless there is
-room for all. Cells that are done are kept, also when the grid grows; the same command
-goes on after a stop, a kill or a cell's failure. With --cluster the cells are its jobs.
+		Short: "Compare methods, or values of any keys of a run",
+		Long: `compare runs a grid over seeds, and writes tables, plots and a page. CONFIG is a run's
+config with --sweep or --seeds, or else lists methods and ε itself. It says first
+what that costs in hours and, for private images, in ε: each cell is a run that is
+charged to the data domain, and none begins unless there is room for all. Cells that are
+done are kept, also when the grid grows; the same command goes on after a stop, a kill or
+a cell's failure. With --cluster the cells are its jobs.
 
 The exit code is 1 if a cell's run failed. The file and its rule: docs/evaluation.md#comparing-methods.`,
-		Args: oneArg("the comparison's file, for example examples/compare-mnist.yaml"),
+		Args: oneArg("a run's config or a comparison's, for example examples/compare-mnist.yaml"),
 		RunE: func(cmd *cobra.Command, args []string) error { return f.compare(cmd, args[0]) },
 	}
 	f.register(cmd)
 	flags := cmd.Flags()
+	flags.StringArrayVar(&f.sweep, "sweep", nil, "a key of the run and its values, such as adapter.rank=2,4,8; repeat it for all combinations")
+	flags.IntVar(&f.seeds, "seeds", 3, "runs for each combination of a sweep")
+	flags.BoolVar(&f.tuneAdapters, "tune-adapters", false, "let the adapters' rank and layers follow each ε, as in single runs")
 	flags.StringVar(&f.out, "out", "", "the comparison's folder (default run/NAME for a file NAME.yaml)")
 	flags.StringVar(&f.data, "data", "", "folder of the images, here or on the cluster's machines (default for private ones: $DPLODA_DATA_DIR)")
 	flags.StringVar(&f.state, "state", "", "the site's state folder with ledger and secrets (default $XDG_STATE_HOME/dploda)")
@@ -55,21 +64,18 @@ The exit code is 1 if a cell's run failed. The file and its rule: docs/evaluatio
 }
 
 func (f *compareFlags) compare(cmd *cobra.Command, path string) error {
-	spec, err := config.LoadCompare(path)
+	spec, err := f.load(cmd, path)
 	if err != nil {
 		return terminal.Usage(err)
 	}
 	f.tellOverrides(cmd, spec.Overrides)
 	f.data = f.dataFolder(cmd, f.data, spec.Data)
-	if f.onCluster() {
-		if err := refuseHubFeatures(spec.Evaluate); err != nil {
-			return err
-		}
-	}
-	if err := f.downloadForRun(cmd, &spec.Base, &spec.Evaluate); err != nil {
+	if _, err := f.download(cmd, &spec.Base, hub.Base); err != nil {
 		return err
 	}
-	f.out = cmp.Or(f.out, defaultOut(path))
+	if f.out = cmp.Or(f.out, defaultOut(path)); spec.Sweep != nil && !cmd.Flags().Changed("out") {
+		f.out += "-sweep" // the other is the run's own
+	}
 	observer, end := newObserver(f.json)
 	end = sync.OnceFunc(end)
 	defer end()
@@ -79,12 +85,12 @@ func (f *compareFlags) compare(cmd *cobra.Command, path string) error {
 		return err
 	}
 	defer leave()
-	var measure time.Duration
+	options := compare.Options{TuneAdapters: f.tuneAdapters, Fetch: f.fetcher(cmd)}
 	if f.measure {
-		measure = measureMethod
+		options.Measure = measureMethod
 	}
 	observer.Stage("calibrate the settings")
-	grid, err := compare.New(cmd.Context(), spec, f.out, measure)
+	grid, err := compare.New(cmd.Context(), spec, f.out, options)
 	if err != nil {
 		return err
 	}
@@ -95,6 +101,41 @@ func (f *compareFlags) compare(cmd *cobra.Command, path string) error {
 	results, err := grid.Run(cmd.Context(), site, observer, func(p *compare.Plan) { observer.Note(strings.TrimSpace(p.Cost())) })
 	end()
 	return f.showResults(cmd, results, notes.redact(err))
+}
+
+func (f *compareFlags) load(cmd *cobra.Command, path string) (*config.CompareSpec, error) {
+	if len(f.sweep) > 0 || cmd.Flags().Changed("seeds") {
+		return config.LoadSweep(path, f.sweep, f.seeds)
+	}
+	spec, err := config.LoadCompare(path)
+	if _, notRun := config.LoadRun(path); err != nil && notRun == nil {
+		return nil, fmt.Errorf("%s is a run's config: say what to compare, such as --sweep adapter.rank=2,4,8", path)
+	}
+	return spec, err
+}
+
+// fetcher downloads the published models that runs name. It asks for each once, since that hashes its files.
+func (f *compareFlags) fetcher(cmd *cobra.Command) func(*config.RunSpec) error {
+	folders := map[string]string{}
+	fetch := func(name *string, files hub.FileSet) (err error) {
+		if _, known := folders[*name]; !known {
+			folder := *name
+			_, err = f.download(cmd, &folder, files)
+			folders[*name] = folder
+		}
+		*name = folders[*name]
+		return err
+	}
+	return func(r *config.RunSpec) error {
+		if err := refuseHubFeatures(r.Evaluate); err != nil && f.onCluster() {
+			return err
+		}
+		r.EncoderFolder = disk.Find(r.Encoder(), r.Data.Beside)
+		if err := fetch(&r.EncoderFolder, hub.Transformer); err != nil {
+			return fmt.Errorf("the guide's encoder, which a comparison's file turns off with 'encoder: none': %w", err)
+		}
+		return cmp.Or(fetch(&r.Base, hub.Base), fetch(&r.Evaluate.Features, hub.Encoder))
+	}
 }
 
 // onCluster reports that a cluster is named. --state names this machine whatever the environment says.
@@ -117,7 +158,7 @@ func (f *compareFlags) site(cmd *cobra.Command, spec *config.CompareSpec, path s
 		return nil, nil, err
 	}
 	observer.Note("the cells are jobs of the cluster at " + strings.Join(f.addresses, ", "))
-	return &clusterSite{client: client, spec: spec, file: path, data: f.data, jobs: map[string]api.Job{}}, leave, nil
+	return &clusterSite{client: client, spec: spec, file: path, data: f.data, jobs: map[string]api.Job{}, uploaded: map[string]string{}}, leave, nil
 }
 
 func (f *compareFlags) showPlan(cmd *cobra.Command, grid *compare.Grid, site compare.Site) error {

@@ -57,7 +57,7 @@ func compared(t *testing.T, command []string, entries func() ([][]byte, error)) 
 		t.Error(stdout)
 	}
 	statement := filepath.Join(command[slices.Index(command, "--out")+1], "share", "privacy.json")
-	if code, stdout, stderr := run(t, "ledger", "verify", statement); code != 0 || !strings.Contains(stdout, "lora-e4") {
+	if code, stdout, stderr := run(t, "ledger", "verify", statement); code != 0 || !strings.Contains(stdout, "lora-") {
 		t.Errorf("exit code %d\n%s", code, stdout+stderr)
 	}
 	events, err := entries()
@@ -116,7 +116,7 @@ func TestCompareGoesOnAfterKills(t *testing.T) {
 	findImages(t, out, drawn.Shapes(11, privateCount))
 }
 
-// TestCompareOnACluster: the command is killed once it has made a job, and the leader when the
+// TestCompareOnACluster: a sweep is killed once it has made a job, and the leader when the
 // classifier is to be counted.
 func TestCompareOnACluster(t *testing.T) {
 	testtier.Need(t, "starts a cluster")
@@ -127,7 +127,24 @@ func TestCompareOnACluster(t *testing.T) {
 	if code, _, stderr := run(t, append([]string{"domain", "register", "patients", "--epsilon", "10", "--delta", "1e-5"}, there...)...); code != 0 {
 		t.Fatal(stderr)
 	}
-	command := append([]string{"compare", privateComparison(t), "--data", privateImages(t, 11), "--out", out, "--measure=false"}, there...)
+	base, _ := filepath.Abs("testdata/base")
+	config := filepath.Join(t.TempDir(), "run.yaml")
+	text := fmt.Sprintf(`
+name: lora
+data: {kind: idx, class_names: [%s], nominal_size: 300, skip_checks: [noise]}
+base: %q
+privacy: {domain: patients, epsilon: 4}
+adapter: {kind: lora}
+finetune: {steps: 4, batch: 30}
+score: {held_out: 0.4, epsilon: 2}
+sample: {images: 20, steps: 2}
+evaluate: {epochs: 1}
+workers: {threads: 1}
+`, strings.Join(drawn.ShapeNames(), ", "), base)
+	if err := os.WriteFile(config, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	command := append([]string{"compare", config, "--sweep", "adapter.rank=1,2,3", "--seeds", "1", "--data", privateImages(t, 11), "--out", out, "--measure=false"}, there...)
 	p := start(t, command...)
 	if !p.until(anyFile(out, "cells", "lora-*", jobFile)) {
 		t.Fatal(p.stderr.String())

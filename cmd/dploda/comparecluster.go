@@ -11,6 +11,7 @@ import (
 
 	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/command/compare"
+	"github.com/dploda/dploda/internal/format/bases"
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/replica/jobs"
@@ -21,12 +22,12 @@ import (
 
 // clusterSite is a compare.Site whose cells are a cluster's jobs.
 type clusterSite struct {
-	client *api.Client
-	spec   *config.CompareSpec
-	file   string // of the spec
-	data   string
-	base   string             // its name in the cluster, once it is there
-	jobs   map[string]api.Job // by their cells' folders
+	client   *api.Client
+	spec     *config.CompareSpec
+	file     string // of the spec
+	data     string
+	uploaded map[string]string  // the models' names in the cluster, by their folders
+	jobs     map[string]api.Job // by their cells' folders
 }
 
 // jobFile has a cell's job id, in its folder.
@@ -53,7 +54,7 @@ func (s *clusterSite) Queue(ctx context.Context, cells []*compare.Cell) error {
 		}
 		j, err := s.queue(ctx, c)
 		if err != nil {
-			return fmt.Errorf("cell %s: %w", c.Spec.Name, err)
+			return fmt.Errorf("cell %s: %w", c.Label, err)
 		}
 		s.jobs[c.Folder] = j
 	}
@@ -75,10 +76,15 @@ func (s *clusterSite) queue(ctx context.Context, c *compare.Cell) (api.Job, erro
 	}
 	spec := *c.Spec
 	if spec.Direct == nil {
-		if spec.Base, err = s.upload(ctx); err != nil {
+		if spec.Base, err = s.upload(ctx, spec.Base, func(base string) (*bases.Source, error) { return pretrained.Open(base, s.file) }); err != nil {
 			return j, err
 		}
 	}
+	encoder, err := s.upload(ctx, spec.EncoderFolder, pretrained.OpenTransformer)
+	if err != nil {
+		return j, err
+	}
+	spec.NameEncoder(encoder)
 	return s.client.Submit(ctx, api.SubmitRequest{Job: id, Kind: jobs.Run, Data: s.data, Config: string(spec.Resolved())})
 }
 
@@ -100,20 +106,20 @@ func jobOf(c *compare.Cell) (id jobs.ID, err error) {
 	return id, rundir.Explain(path, errors.Join(disk.Replace(path, []byte(id.String()), 0o644), disk.SyncFolder(c.Folder), disk.SyncFolder(filepath.Dir(c.Folder))))
 }
 
-// upload brings the base to the cluster, and returns its name there.
-func (s *clusterSite) upload(ctx context.Context) (string, error) {
-	if s.base != "" {
-		return s.base, nil
+// upload brings a model to the cluster, and returns its name there.
+func (s *clusterSite) upload(ctx context.Context, model string, open func(string) (*bases.Source, error)) (string, error) {
+	if name, ok := s.uploaded[model]; ok {
+		return name, nil
 	}
-	source, err := pretrained.Open(s.spec.Base, s.file)
-	if source == nil || err != nil { // a shipped one
-		return s.spec.Base, err
+	source, err := open(model)
+	if source == nil || err != nil { // a shipped one, or none
+		return model, err
 	}
 	if err := s.client.Upload(ctx, source, func(int64) {}); err != nil {
 		return "", err
 	}
-	s.base = source.Hash().Name()
-	return s.base, nil
+	s.uploaded[model] = source.Hash().Name()
+	return s.uploaded[model], nil
 }
 
 // Finish implements compare.Site.

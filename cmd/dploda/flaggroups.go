@@ -16,6 +16,7 @@ var usualFlags = map[string]string{
 	"dploda run":           "data out workers dry-run",
 	"dploda sample":        "run out n classes seed format",
 	"dploda retrain":       "run out n epochs",
+	"dploda compare":       "sweep seeds data out dry-run",
 	"dploda steer":         "run data out images",
 	"dploda inspect data":  "list unit-folder table",
 	"dploda sites host":    "site sites relay nominal-size epsilon size hours out unit-folder table",

@@ -12,9 +12,9 @@ import (
 	"github.com/dploda/dploda/model/denoiser"
 )
 
-// distillers are the schedulers of networks that jump to the image in a few steps. Such a network no longer predicts
-// the noise, though its scheduler states the β of its teacher.
-var distillers = []string{"LCMScheduler", "TCDScheduler"}
+// consistencySchedulers are for networks that jump to the image in a few steps. Such a network no longer predicts
+// the noise, though its scheduler states the β of the network that it was made from.
+var consistencySchedulers = []string{"LCMScheduler", "TCDScheduler"}
 
 // doubt says why the base as it was read may not be the one that diffusers would compute; nil if it is.
 func (b *Base) doubt(place location) error {
@@ -101,8 +101,8 @@ func (b *Base) unknownNoise(place location) error {
 		return nil
 	}
 	content, err := disk.ReadRegular(place.scheduler, maxSchedulerBytes)
-	if class := diffusers.ClassOf(quoteNonFinite(content)); slices.Contains(distillers, class) {
-		return fmt.Errorf("%s is of class %s, which is for consistency models; take the network that this one was distilled from", place.scheduler, class)
+	if class := diffusers.ClassOf(quoteNonFinite(content)); slices.Contains(consistencySchedulers, class) {
+		return fmt.Errorf("%s is of class %s, which is for consistency models; take the network that this one was made from", place.scheduler, class)
 	}
 	return err
 }

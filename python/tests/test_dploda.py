@@ -2,17 +2,20 @@
 
 import importlib.util
 import json
+import runpy
 import shutil
 import subprocess
 import sysconfig
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
 import dploda
 import numpy as np
 
-STORE = Path(__file__).resolve().parents[2] / "testdata/releases/cb31c6a/store.tar.xz"
+ROOT = Path(__file__).resolve().parents[2]
+STORE = ROOT / "testdata/releases/cb31c6a/store.tar.xz"
 
 CONFIG = """
 data: {kind: folder, nominal_size: 320, class_names: [bar, cross, ring, square], skip_checks: [noise]}
@@ -81,6 +84,41 @@ class Test(unittest.TestCase):
         (share.folder / "privacy.json").write_text(json.dumps(statement))
         with self.assertRaises(dploda.Error):
             share.verify()
+
+    @unittest.skipUnless(importlib.util.find_spec("pandas"), "pandas is not installed")
+    def test_a_sweep_of_the_config_that_init_wrote(self) -> None:
+        rng, folder = np.random.default_rng(0), self.work / "sweep"
+        folder.mkdir()
+        labels = np.arange(60) % 2
+        images = (rng.integers(0, 60, (60, 8, 8)) + 150 * labels[:, None, None]).astype(np.uint8)
+        np.savez(folder / "data.npz", train_images=images, train_labels=labels, test_images=images[:20], test_labels=labels[:20])
+        dploda.command("init", folder / "data.npz", "--public", "--method", "loda", "--size", 8, "--out", folder / "run.yaml")
+        short = {"finetune": {"steps": [1], "batch": [4], "copies": [1]}, "sample": {"images": [20], "steps": [1]}, "evaluate": {"epochs": [1], "replicas": [1]}}
+        sweep = {"adapter.rank": range(1, 3), "image": [(1, 8, 12)]} | short
+        frame = dploda.compare(folder / "run.yaml", sweep, seeds=2, out=folder / "out", progress=False)
+        self.assertEqual((list(frame["adapter.rank"]), frame["image"][0]), ([1, 2], [1, 8, 12]))
+        self.assertLess(*frame.trained_parameters)
+        np.testing.assert_allclose(frame[["mean", "deviation"]], [[np.mean(a), np.std(a, ddof=1)] for a in frame.accuracies], atol=1e-12)
+        keys = dploda.config.read(folder / "run.yaml")
+        plan = dploda.compare(keys, sweep, seeds=3, out=folder / "out", dry_run=True, progress=False)
+        self.assertEqual(list(plan.cells_left), [1, 1])
+
+    @unittest.skipUnless(importlib.util.find_spec("torch_fidelity"), "torch-fidelity is not installed")
+    def test_the_example_of_fid(self) -> None:
+        """The weights are random, so only the order of the figures means something."""
+        import torch
+        from torch_fidelity.feature_extractor_inceptionv3 import FeatureExtractorInceptionV3 as Inception
+
+        torch.manual_seed(0)
+        with mock.patch("torch.load"), mock.patch.object(Inception, "load_state_dict"):
+            network = Inception("inception-v3-compat", ["64"], feature_extractor_weights_path="none")
+        torch.save(network.state_dict(), weights := self.work / "inception.pth")
+        share, measure = self.stored("finished"), runpy.run_path(str(ROOT / "examples/python/fid.py"))["measure"]
+        np.savez(negatives := self.work / "negatives.npz", 255 - share.samples().images)
+        same, other = (measure(share.folder, real, weights, "64") for real in (share.folder / "images", negatives))
+        self.assertEqual((same["precision"], same["recall"], same["real"]), (1, 1, 12))
+        self.assertLess(abs(same["fid"]), other["fid"] / 1000)
+        self.assertLess(other["precision"], 0.5)
 
     def test_items(self) -> None:
         images = np.arange(2 * 4 * 5 * 3, dtype=np.uint8).reshape(2, 4, 5, 3)

@@ -16,10 +16,8 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase/section"
-	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/internal/system/watch"
-	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -83,10 +81,12 @@ func (b *bench) run(t *testing.T, g *Grid) (*Results, error) {
 }
 
 func grid(t *testing.T, spec *config.CompareSpec) *Grid {
-	g, err := New(t.Context(), spec, filepath.Join(t.TempDir(), "out"), 0)
+	g, err := New(t.Context(), spec, filepath.Join(t.TempDir(), "out"), offline)
 	must(t, err)
 	return g
 }
+
+var offline = Options{Fetch: func(*config.RunSpec) error { return nil }}
 
 // TestCellsAreKeptAndFailuresAreRows goes through a comparison's life.
 func TestCellsAreKeptAndFailuresAreRows(t *testing.T) {
@@ -129,9 +129,8 @@ func TestCellsAreKeptAndFailuresAreRows(t *testing.T) {
 func TestACellIsKnownByWhatItDependsOn(t *testing.T) {
 	folder := func(base string, changes ...string) string {
 		p := &point{Setting: Setting{"lora", 1, 1}}
-		spec, err := byRule(parsed(t, changes...), nil, p.Setting, false)
-		must(t, err)
-		return new(Grid).cell(p, &quoted{spec: spec, base: base}, 1, 1).Folder
+		g := &Grid{spec: parsed(t, changes...)}
+		return g.cell(p, &quoted{spec: byRule(g.spec, p.Setting, false), base: base}, 1, 1).Folder
 	}
 	usual := folder("a")
 	if usual != folder("a", "seeds: 2", "seeds: 5\nname: other\nworkers: {count: 3}", "direct_steps: 2", "direct_steps: 3") {
@@ -145,11 +144,8 @@ func TestACellIsKnownByWhatItDependsOn(t *testing.T) {
 }
 
 func TestTheRuleIsOneForAllMethods(t *testing.T) {
-	base, err := pretrained.Load("builtin:demo")
-	must(t, err)
 	for _, method := range []string{"direct", "loda", "lora", "full", "loda+mixture"} {
-		r, err := byRule(parsed(t, "300", "60000", "direct_steps: 2", "direct_steps: 200, batch: 9000"), base, Setting{method, 1, 0.25}, false)
-		must(t, err)
+		r := byRule(parsed(t, "300", "60000", "direct_steps: 2", "direct_steps: 200, batch: 9000"), Setting{method, 1, 0.25}, false)
 		m, _ := config.ParseMethod(method)
 		if f := r.Finetune; r.Nominal() != 15_000 || f.Batch != 5000 || f.EMA != 0.95 || f.LearningRate != rates[m.Kind]/2 ||
 			(r.Direct != nil) != (method == "direct") || r.Direct == nil && !strings.HasPrefix(method, r.Adapter.Kind) ||
@@ -159,23 +155,8 @@ func TestTheRuleIsOneForAllMethods(t *testing.T) {
 	}
 }
 
-func TestTheDefaultHasItsOwnGeneratorAndTheSameClassifier(t *testing.T) {
-	t.Parallel()
-	spec := parsed(t, "methods: [direct]", "methods: [default]\nbase: builtin:general\nsample: {images: 70}\nevaluate: {epochs: 3}", "direct_steps: 2", "steps: 7, rank: 9")
-	base, err := pretrained.Load(spec.Base)
-	must(t, err)
-	r, err := byRule(spec, base, Setting{config.MethodDefault, 10, 1}, false)
-	must(t, err)
-	if r.Guide == nil || r.Mixture == nil || r.Mixture.Format != config.Format || r.Finetune.Steps == 7 || r.Adapter.Rank == 9 || r.Sample.Images != 70 || r.Evaluate.Epochs != 3 {
-		t.Errorf("the cell's config is\n%s", r.Resolved())
-	}
-	if _, err := runplan.ResolveAt(r, spec.Base); err != nil {
-		t.Error(err)
-	}
-}
-
 func TestACellThatWasBegunWithoutRefinementIsKept(t *testing.T) {
-	g, p := &Grid{out: t.TempDir()}, &point{Setting: Setting{config.MethodDefault, 10, 1}}
+	g, p := &Grid{spec: parsed(t), out: t.TempDir()}, &point{Setting: Setting{config.MethodDefault, 10, 1}}
 	earlier, now := &quoted{spec: &config.RunSpec{}}, &quoted{spec: &config.RunSpec{Sample: config.Sample{RefineNoise: 0.4, SteerAgain: true}}}
 	begun := g.cell(p, earlier, 1, 1)
 	must(t, os.MkdirAll(begun.Folder, 0o755))
@@ -184,22 +165,6 @@ func TestACellThatWasBegunWithoutRefinementIsKept(t *testing.T) {
 	}
 	if c := g.cell(p, now, 2, 1); c.Spec.Sample != now.spec.Sample {
 		t.Errorf("a new cell samples by %+v", c.Spec.Sample)
-	}
-}
-
-func TestClassesLearnAtOneRateInAllGenerators(t *testing.T) {
-	for training, want := range map[string][2]float64{
-		"direct_steps: 2":  {1, 1},
-		"class_rate: 0.01": {1, 5},
-		"class_rate: 0.08": {4, 40},
-	} {
-		for i, method := range []string{"loda", "full"} {
-			r, err := byRule(parsed(t, "direct_steps: 2", training), nil, Setting{method, 1, 1}, false)
-			must(t, err)
-			if got := r.Adapter.ClassMultiplier; got != want[i] {
-				t.Errorf("%s: %s has the multiplier %v, want %v", training, method, got, want[i])
-			}
-		}
 	}
 }
 

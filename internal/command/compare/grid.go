@@ -1,4 +1,4 @@
-// Package compare runs a grid of methods, budgets, shares of the images and seeds, and says what
+// Package compare runs a grid of methods or of any keys of a run, over seeds, and says what
 // came of it. Each cell is an ordinary run; this package reads no more of it than its report and
 // its statement, so that all it writes is made of released values (docs/evaluation.md#comparing-methods).
 package compare
@@ -29,17 +29,34 @@ import (
 
 // Grid is a comparison in its folder, which need not be there yet.
 type Grid struct {
+	Options
 	spec   *config.CompareSpec
+	base   *pretrained.Base           // of a comparison's file; nil if no method has one
+	tuned  map[string]*config.RunSpec // by their files in tunedFolder
+	rates  map[string]*forecast.Rates // by method
 	out    string
 	points []*point
 	failed map[string]bool // folders of cells whose runs failed in this process
 }
 
+// Options are what a grid takes besides its config.
+type Options struct {
+	// Measure, unless 0, is how long each method is measured on this machine.
+	Measure time.Duration
+	// TuneAdapters lets the adapters' tuned values follow each setting's budget.
+	TuneAdapters bool
+	// Fetch replaces the names of a run's published models by their folders.
+	Fetch func(*config.RunSpec) error
+}
+
 // point is a setting with its runs.
 type point struct {
 	Setting
-	problem      string // why there are none
-	final, trial quoted // trial only where rates are tuned
+	swept        []config.Override
+	values       map[string]any // the same, for results
+	fixed        bool           // see begunFixed
+	problem      string         // why there are none
+	final, trial quoted         // trial only where rates are tuned
 }
 
 // quoted is a run but for its seed and rate, which change neither its ε nor its time.
@@ -57,36 +74,36 @@ type Cell struct {
 	// Folder is named by a hash of all that the run depends on but its images, which are the
 	// same for all. With share/report.json in it the cell is done.
 	Folder string
+	Label  string // for people
 
 	of *quoted
 }
 
-// New lays the grid out and calibrates each setting. It opens no private file. With a time to
-// measure for, it measures each method on this machine.
-func New(ctx context.Context, spec *config.CompareSpec, out string, measure time.Duration) (*Grid, error) {
+// New lays the grid out and calibrates each setting. It opens no private file.
+func New(ctx context.Context, spec *config.CompareSpec, out string, o Options) (_ *Grid, err error) {
 	if err := stored.RefuseComparison(spec); err != nil {
 		return nil, err
 	}
-	q := quoter{spec: spec, source: disk.Find(spec.Base, spec.Data.Beside), measure: measure, rates: map[string]*forecast.Rates{}}
+	g := &Grid{Options: o, spec: spec, out: out, failed: map[string]bool{}, tuned: map[string]*config.RunSpec{}, rates: map[string]*forecast.Rates{}}
 	if slices.ContainsFunc(spec.Methods, func(m string) bool { return m != config.MethodDirect }) {
-		var err error
-		if q.base, err = pretrained.Load(q.source); err != nil {
+		if g.base, err = pretrained.LoadStored(disk.Find(spec.Base, spec.Data.Beside)); err != nil {
 			return nil, err
 		}
-		if i := q.base.Traits.Image; slices.Contains(spec.Methods, config.MethodDirect) && [3]int(spec.Direct.Image) != i {
+		if i := g.base.Traits.Image; slices.Contains(spec.Methods, config.MethodDirect) && [3]int(spec.Direct.Image) != i {
 			return nil, fmt.Errorf("all methods read the same images, and the base takes others than the direct classifier: set direct.image: [%d, %d, %d]", i[0], i[1], i[2])
 		}
 	}
-	g := &Grid{spec: spec, out: out, failed: map[string]bool{}}
-	for _, epsilon := range spec.Epsilons {
-		for _, share := range spec.Shares {
-			for _, method := range spec.Methods {
-				p, err := q.point(ctx, Setting{method, epsilon, share})
-				if err != nil {
-					return nil, err
-				}
-				g.points = append(g.points, p)
-			}
+	if g.points, err = pointsOf(spec); err != nil {
+		return nil, err
+	}
+	for _, p := range g.points {
+		p.fixed = g.begunFixed(p.Setting)
+		err := g.quote(ctx, p, &p.final, !spec.Data.Public)
+		if err == nil && p.problem == "" && len(spec.Tune) > 0 {
+			err = g.quote(ctx, p, &p.trial, true)
+		}
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return nil, err
 		}
 	}
 	if !slices.ContainsFunc(g.points, func(p *point) bool { return p.problem == "" }) {
@@ -95,49 +112,52 @@ func New(ctx context.Context, spec *config.CompareSpec, out string, measure time
 	return g, nil
 }
 
-// quoter makes points.
-type quoter struct {
-	spec    *config.CompareSpec
-	source  string
-	base    *pretrained.Base
-	measure time.Duration
-	rates   map[string]*forecast.Rates // by method
-}
-
-func (q *quoter) point(ctx context.Context, s Setting) (*point, error) {
-	p := &point{Setting: s}
-	err := q.quote(ctx, p, &p.final, !q.spec.Data.Public)
-	if err == nil && p.problem == "" && len(q.spec.Tune) > 0 {
-		err = q.quote(ctx, p, &p.trial, true)
-	}
-	return p, cmp.Or(err, ctx.Err())
-}
-
 // quote fills in one of a point's runs or else its problem, which follows from the config alone.
-func (q *quoter) quote(ctx context.Context, p *point, to *quoted, scored bool) (err error) {
+func (g *Grid) quote(ctx context.Context, p *point, to *quoted, scored bool) (err error) {
 	var r *runplan.Plan
-	if to.spec, err = byRule(q.spec, q.base, p.Setting, scored); err == nil {
-		r, err = runplan.ResolveAt(to.spec, q.source)
+	to.spec, err = g.settled(p, scored)
+	s := to.spec
+	source := disk.Find(s.Base, s.Data.Beside)
+	if err == nil {
+		r, err = runplan.ResolveAt(s, source)
+	}
+	switch {
+	case errors.As(err, new(missing)):
+		return err
+	case err == nil && (len(r.Classes) < 2 || s.HasBase() && len(s.Evaluate.Classifiers) == 0 || !s.Data.Public && s.Score == nil):
+		err = errors.New("it would measure no accuracy: that needs two classes, evaluate.classifiers and, on private images, the section score")
 	}
 	if err != nil {
-		// Results are handed on, and name no folder.
-		p.problem = strings.NewReplacer(q.source, filepath.Base(q.source), q.spec.Base, filepath.Base(q.spec.Base)).Replace(err.Error())
+		if value, ok := errors.AsType[*config.SyntaxError](err); ok { // which names and quotes the file
+			err = errors.New(value.Problem)
+		}
+		p.problem = err.Error()
+		for _, path := range []string{source, s.Base, runplan.EncoderFolder(s), g.spec.File()} {
+			p.problem = strings.ReplaceAll(p.problem, path, shortName(path))
+		}
 		return nil
 	}
-	to.phases, to.base, to.trained = r.Mechanisms, runplan.BaseDigest(r.Base), r.Dim()
-	if q.measure == 0 {
+	to.phases, to.base, to.trained = r.Mechanisms, runplan.BaseDigest(r.Base)+r.EncoderHash(), r.Dim()
+	if g.Measure == 0 {
 		return nil
 	}
-	if q.rates[p.Method] == nil {
-		if q.rates[p.Method], err = forecast.Measure(ctx, r, q.measure); err != nil {
+	if g.rates[p.Method] == nil {
+		if g.rates[p.Method], err = forecast.Measure(ctx, r, g.Measure); err != nil {
 			return fmt.Errorf("measure %s on this machine: %w", p.Method, err)
 		}
 	}
-	to.hours = forecast.Local(r, q.rates[p.Method]).Total
+	to.hours = forecast.Local(r, g.rates[p.Method]).Total
 	return nil
 }
 
 func (g *Grid) cell(p *point, of *quoted, seed int, factor float64) *Cell {
+	if g.spec.Sweep != nil { // whose names have no values, so that a cell stays the same when a key is added
+		spec := *of.spec
+		spec.Seed = uint64(seed)
+		c := g.cellOf(&spec, of)
+		c.Label = fmt.Sprintf("%s, ε %g, share %g, seed %d", p.Method, p.Epsilon, p.Share, seed)
+		return c
+	}
 	spec := varied(*of.spec, p.Setting, seed, factor)
 	if earlier := stored.EarlierCell(spec); earlier != nil { // a stored cell must not spend its ε again
 		if c := g.cellOf(earlier, of); disk.Exists(c.Folder) {
@@ -149,7 +169,7 @@ func (g *Grid) cell(p *point, of *quoted, seed int, factor float64) *Cell {
 
 func (g *Grid) cellOf(spec *config.RunSpec, of *quoted) *Cell {
 	hash := sha256.Sum256([]byte(spec.Hash() + of.base))
-	return &Cell{Spec: spec, Folder: filepath.Join(g.out, cellsFolder, fmt.Sprintf("%s-%x", spec.Name, hash[:8])), of: of}
+	return &Cell{Spec: spec, Label: spec.Name, Folder: filepath.Join(g.out, cellsFolder, fmt.Sprintf("%s-%x", spec.Name, hash[:8])), of: of}
 }
 
 // trials are a point's runs at each factor of its rate, the one nearest to the rule's first.

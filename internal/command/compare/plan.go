@@ -23,6 +23,7 @@ type Plan struct {
 // PlanRow is a setting and its cells.
 type PlanRow struct {
 	Setting
+	Values map[string]any `json:"values,omitempty"` // of the swept keys
 	Rule
 	Problem string  `json:"problem,omitempty"` // why it has none
 	Left    int     `json:"cells_left"`        // trials included
@@ -58,7 +59,7 @@ func (g *Grid) Plan(ctx context.Context, site Site) (*Plan, error) {
 	}
 	plan := &Plan{Name: g.spec.Name}
 	for _, p := range g.points {
-		row := PlanRow{Setting: p.Setting, Rule: p.rule(), Problem: p.problem}
+		row := PlanRow{Setting: p.Setting, Values: p.values, Rule: p.rule(), Problem: p.problem}
 		for _, q := range []*quoted{&p.trial, &p.final} {
 			row.Left += left[q]
 			row.Hours += float64(left[q]) * q.hours
@@ -75,9 +76,9 @@ func (g *Grid) Plan(ctx context.Context, site Site) (*Plan, error) {
 func (p *Plan) Text() string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "method\tε\tshare\tnominal\tbatch\tsteps\trate\tcells left\thours")
+	fmt.Fprintln(w, "setting\tε\tshare\tnominal\tparameters\tbatch\tsteps\trate\tcells left\thours")
 	for _, r := range p.Rows {
-		fmt.Fprintf(w, "%s\t%g\t%g\t%d\t", r.Method, r.Epsilon, r.Share, r.Nominal)
+		fmt.Fprintf(w, "%s\t%g\t%g\t%d\t%d\t", terminal.Harmless(r.Method), r.Epsilon, r.Share, r.Nominal, r.Trained)
 		switch {
 		case r.Problem != "":
 			fmt.Fprintf(w, "-\t-\t-\t0\tcannot run: %s\n", terminal.Harmless(r.Problem))

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/dploda/dploda/internal/format/plots"
 )
@@ -12,25 +14,28 @@ import (
 // plotPrefix begins the names of the plots' files.
 const plotPrefix = "accuracy-by-"
 
-var plotFile = regexp.MustCompile(`^` + plotPrefix + `(epsilon-at-share|size-at-epsilon)-[\d.]+(e[-+]\d+)?\.(png|svg)$`)
+var plotFile = regexp.MustCompile(`^` + plotPrefix + `((epsilon-at-share|size-at-epsilon)-[\d.]+(e[-+]\d+)?|[a-z_]+(\.\w+)*)\.(png|svg)$`)
 
 // figure is accuracy over one axis of the grid, at one value of the other.
 type figure struct {
 	Name, Title, Axis string
 	SVG               []byte // once it is drawn
 
-	methods []string
-	rows    []Row
-	x       func(Row) float64
+	series []string // the names of the lines, so that each has one colour in all figures
+	rows   []Row
+	x      func(Row) float64
+	line   func(Row) string
 }
 
 // figures returns the figures that have something to show. An axis with a single value gets no figure, unless both axes
 // have a single value.
 func (r *Results) figures() (all []figure) {
-	methods := distinct(r.Rows, func(r Row) string { return r.Method })
 	epsilons, shares := distinct(r.Rows, func(r Row) float64 { return r.Epsilon }), distinct(r.Rows, func(r Row) float64 { return r.Share })
 	add := func(f figure, of func(Row) bool) {
-		f.methods, f.rows = methods, slices.DeleteFunc(slices.Clone(r.Rows), func(r Row) bool { return !of(r) || r.Mean == nil })
+		if f.line == nil {
+			f.line = func(r Row) string { return r.Method }
+		}
+		f.series, f.rows = distinct(r.Rows, f.line), slices.DeleteFunc(slices.Clone(r.Rows), func(r Row) bool { return !of(r) || r.Mean == nil })
 		if len(f.rows) > 0 {
 			all = append(all, f)
 		}
@@ -51,17 +56,32 @@ func (r *Results) figures() (all []figure) {
 			}, func(r Row) bool { return r.Epsilon == epsilon })
 		}
 	}
+	for _, key := range r.Swept {
+		x := func(r Row) float64 { x, _ := strconv.ParseFloat(fmt.Sprintf("%s", r.Values[key]), 64); return x }
+		if slices.Contains(budgetKeys[:2], key) || slices.ContainsFunc(r.Rows, func(r Row) bool { return !(x(r) > 0) }) {
+			continue // the axis is logarithmic
+		}
+		add(figure{Name: plotPrefix + key, Title: r.Name, Axis: key, x: x, line: func(row Row) string {
+			others := []string{fmt.Sprintf("ε = %g", row.Epsilon)}
+			for _, other := range r.Swept {
+				if other != key && other != budgetKeys[0] {
+					others = append(others, fmt.Sprintf("%s=%s", other, row.Values[other]))
+				}
+			}
+			return strings.Join(others, " ")
+		}}, func(Row) bool { return true })
+	}
 	return all
 }
 
-// plot has a line through each method's means, with bars from its worst seed to its best.
+// plot has a line through the means of each series, with bars from its worst seed to its best.
 func (f *figure) plot() plots.Plot {
 	p := plots.Plot{Title: f.Title, XLabel: f.Axis, YLabel: "accuracy, %"}
 	rows := slices.SortedFunc(slices.Values(f.rows), func(a, b Row) int { return cmp.Compare(f.x(a), f.x(b)) })
-	for _, method := range f.methods {
+	for _, method := range f.series {
 		s := plots.Series{Name: method}
 		for _, r := range rows {
-			if all := r.accuracies(); r.Method == method {
+			if all := r.accuracies(); f.line(r) == method {
 				s.Points = append(s.Points, plots.Point{X: f.x(r), Y: 100 * *r.Mean, Low: 100 * slices.Min(all), High: 100 * slices.Max(all)})
 			}
 		}

@@ -10,7 +10,6 @@ import (
 	"gonum.org/v1/gonum/stat"
 
 	"github.com/dploda/dploda/internal/inputs/config"
-	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -31,9 +30,10 @@ type Results struct {
 	Format int    `json:"format"`
 	Name   string `json:"name"`
 	// Public says that the images are declared public, and accuracies exact.
-	Public bool    `json:"public"`
-	Unit   string  `json:"unit"` // what nominal sizes count: images or units
-	Delta  float64 `json:"delta"`
+	Public bool     `json:"public"`
+	Unit   string   `json:"unit"`  // what nominal sizes count: images or units
+	Delta  float64  `json:"delta"` // the largest of the runs
+	Swept  []string `json:"swept_keys,omitempty"`
 	// DomainEpsilon and DomainDelta cover all cells together, and so this file; absent where the
 	// images are public.
 	DomainEpsilon float64 `json:"domain_epsilon,omitempty"`
@@ -54,10 +54,11 @@ type Results struct {
 // Row is what came of a setting.
 type Row struct {
 	Setting
-	Rule              // with the rate that was chosen
-	Trials  []Outcome `json:"trials,omitempty"`
-	Seeds   []Outcome `json:"seeds"`
-	Problem string    `json:"problem,omitempty"` // why it has no accuracy, or what is wrong with some
+	Values  map[string]any `json:"values,omitempty"` // of the swept keys
+	Rule                   // with the rate that was chosen
+	Trials  []Outcome      `json:"trials,omitempty"`
+	Seeds   []Outcome      `json:"seeds"`
+	Problem string         `json:"problem,omitempty"` // why it has no accuracy, or what is wrong with some
 	// Mean and Deviation are over the seeds that have an accuracy; the second needs two.
 	Mean      *float64 `json:"mean,omitempty"`
 	Deviation *float64 `json:"deviation,omitempty"`
@@ -89,7 +90,13 @@ const (
 
 // results takes what it says of the budget from the statement, which is nil for public images.
 func (g *Grid) results(s *privacy.Comparison) (*Results, error) {
-	r := &Results{Format: Format, Name: g.spec.Name, Public: g.spec.Data.Public, Unit: "images", Delta: g.spec.Privacy.Delta, Protocol: g.protocol()}
+	r := &Results{Format: Format, Name: g.spec.Name, Public: g.spec.Data.Public, Unit: "images", Protocol: g.protocol()}
+	if g.spec.Sweep != nil {
+		r.Swept = g.spec.Sweep.Keys
+	}
+	for _, p := range g.points {
+		r.Delta = max(r.Delta, p.final.spec.Privacy.Delta)
+	}
 	if g.spec.Data.Grouped() {
 		r.Unit = "units"
 	}
@@ -104,12 +111,15 @@ func (g *Grid) results(s *privacy.Comparison) (*Results, error) {
 		r.Rows = append(r.Rows, row)
 	}
 	cells, undecided, err := g.pending()
-	r.Failed, r.Left, r.Claims = len(g.failed), len(cells)+len(undecided)-len(g.failed), judge(r.Rows)
+	r.Failed, r.Left, r.Claims = len(g.failed), len(cells)+len(undecided)-len(g.failed), []Claim{}
+	if g.spec.Sweep == nil {
+		r.Claims = judge(r.Rows)
+	}
 	return r, err
 }
 
 func (g *Grid) row(p *point) (Row, error) {
-	row := Row{Setting: p.Setting, Rule: p.rule(), Problem: p.problem, Seeds: []Outcome{}}
+	row := Row{Setting: p.Setting, Values: p.values, Rule: p.rule(), Problem: p.problem, Seeds: []Outcome{}}
 	cells, _, err := g.cells(p)
 	if err != nil || p.problem != "" {
 		return row, err
@@ -212,43 +222,45 @@ func (o *Outcome) read(r *results.Report, public bool) {
 
 // protocol is what a figure says nothing without.
 func (g *Grid) protocol() (lines []string) {
-	s, t := g.spec, g.spec.Training
 	say := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
-	judges := s.Evaluate.Classifiers
-	if s.Data.Public {
+	runnable := slices.DeleteFunc(slices.Clone(g.points), func(p *point) bool { return p.problem != "" })
+	for _, method := range distinct(runnable, func(p *point) string { return p.Method }) {
+		own := slices.DeleteFunc(slices.Clone(runnable), func(p *point) bool { return p.Method != method })
+		// A value may differ between budgets.
+		of := func(value func(*config.RunSpec) any) string {
+			return strings.Join(distinct(own, func(p *point) string { return fmt.Sprint(value(p.final.spec)) }), " or ")
+		}
+		r := own[0].final.spec
+		steps := of(func(r *config.RunSpec) any { return fmt.Sprintf("%d steps of %d", r.Finetune.Steps, r.Finetune.Batch) })
+		if !r.HasBase() {
+			say("%s trains a %s classifier on the images themselves, in %s.", method, r.Direct.Kind, steps)
+			continue
+		}
+		say("%s fine-tunes %s (%s) in %s, and draws %s. These train %s.", method, shortName(r.Base), of(adapters), steps,
+			of(func(r *config.RunSpec) any {
+				return fmt.Sprintf("%d images in %d steps of %s", r.Sample.Images, r.Sample.Steps, r.Sample.Sampler)
+			}),
+			of(func(r *config.RunSpec) any {
+				return fmt.Sprintf("%s for %d epochs", strings.Join(r.Evaluate.Classifiers, " and "), r.Evaluate.Epochs)
+			}))
+	}
+	if g.spec.Data.Public {
 		say("Accuracy is exact, on the real test images.")
 	} else {
-		judges = judges[:1]
-		cost := fmt.Sprintf("alone would cost ε = %g, which ", s.Score.Epsilon)
-		if s.Score.Parallel {
-			cost = ""
-		}
-		say("Accuracy is a noisy count on a share of %g that no cell trains on. The count %sis inside each cell's ε.", s.Score.HeldOut, cost)
+		say("Accuracy is a noisy count on units that the cell does not train on, and is inside its ε. Only the first classifier is counted, and is trained for longer if it does not yet fit its images.")
 	}
-	say("Every method takes DP-SGD with Adam on batches of %d, or a third of its images if that is less; copies of each: %d. Adjacency: %s.", t.Batch, t.Copies, s.Privacy.Adjacency)
-	if slices.Contains(s.Methods, config.MethodDirect) {
-		say("direct trains a small tanh CNN on the images themselves, for %d steps.", t.DirectSteps)
+	if len(g.spec.Tune) > 0 {
+		say("Each method's learning rate is the best of %d at its setting, by a noisy count on held-out training images.", len(g.spec.Tune))
 	}
-	if slices.ContainsFunc(s.Methods, func(m string) bool { return m != config.MethodDirect }) {
-		base, published := hub.Name(s.Base)
-		if !published {
-			base = filepath.Base(s.Base)
-		}
-		say("Generators fine-tune the base %s for %d steps, adapters at rank %d, and draw %d images in %d steps of %s. These train %s for %d epochs.",
-			base, t.Steps, t.Rank, s.Sample.Images, s.Sample.Steps, s.Sample.Sampler, strings.Join(judges, " and "), s.Evaluate.Epochs)
-		if !s.Data.Public {
-			say("A scored classifier that does not fit its images by then is trained for longer.")
-		}
-		if t.FullSteps > 0 {
-			say("Full fine-tuning takes %d steps instead.", t.FullSteps)
-		}
-	}
-	if len(s.Tune) > 0 {
-		say("Each method's learning rate is the best of %d at its setting, by a noisy count on held-out training images.", len(s.Tune))
-	} else {
-		say("Learning rates follow from one rule, and were not tuned for these images.")
-	}
+	say("Adjacency: %s.", strings.Join(distinct(runnable, func(p *point) string { return p.final.spec.Privacy.Adjacency }), " or "))
 	return lines
+}
+
+func adapters(r *config.RunSpec) any {
+	if a := r.Adapter; a.Kind == "loda" || a.Kind == "lora" {
+		return fmt.Sprintf("%s of rank %d and alpha %g on %s", a.Kind, a.Rank, a.Alpha, strings.Join(a.Targets, " and "))
+	}
+	return r.Adapter.Kind
 }
 
 // files returns the contents of the files in share/, by their names.

@@ -7,18 +7,12 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/internal/run/setup/draft"
-	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
-// Setting is a point of the grid; each of its seeds is a cell.
-type Setting struct {
-	Method  string  `json:"method"`
-	Epsilon float64 `json:"epsilon"`
-	Share   float64 `json:"share"`
-}
-
-// rates are Adam's where the noise is small. They differ as the scales of the weights do: those
+// rates are Adam's where the noise is small, for the methods that have no tuned values. They differ as the scales of the weights do: those
 // of an adapter begin at zero, and those of a base are trained already.
 var rates = map[string]float64{config.MethodDirect: 0.01, "loda": 0.02, "lora": 0.02, "full": 0.002}
 
@@ -29,10 +23,46 @@ const ample = 60_000
 // directLossBound is a little above the loss of guessing among ten classes.
 const directLossBound = 3
 
-// byRule is the run of a setting, but for its seed and name. The default has its own settings. Of the
-// others, nothing depends on the method but what is trained, the scale of the rate and the steps that the
-// file gives it. base is nil where no method has one.
-func byRule(c *config.CompareSpec, base *pretrained.Base, s Setting, scored bool) (_ *config.RunSpec, err error) {
+// ofMethod is the run of a point of a comparison's file. The methods that init has too get its settings, wherever
+// the file decides none. A point whose cells were begun with fixed settings keeps these.
+func (g *Grid) ofMethod(p *point, scored bool) (*config.RunSpec, error) {
+	m, _ := config.ParseMethod(p.Method)
+	r := byRule(g.spec, p.Setting, scored)
+	if m.Kind == config.MethodDirect || m.Mixture {
+		return r, nil
+	}
+	if m.Kind == config.MethodDefault && p.fixed {
+		return r, draft.Recommend(r, g.base)
+	}
+	if m.Kind == config.MethodDefault {
+		draft.UseDefaultMethod(r, g.base, g.spec.Encoder)
+	}
+	if !p.fixed {
+		g.spec.LeaveOpen(r, m)
+	}
+	return r, nil
+}
+
+// begunFixed reports whether the folder has a cell of a point with fixed settings, which must not spend its ε again.
+func (g *Grid) begunFixed(s Setting) bool {
+	if g.base == nil || !disk.Exists(g.out, cellsFolder) {
+		return false
+	}
+	p := &point{Setting: s, fixed: true}
+	for first, scored := range []bool{true, !g.spec.Data.Public} { // the first cell is a trial, or has the first seed
+		r, err := g.written(p, scored)
+		for _, factor := range append([]float64{1}, g.spec.Tune...) {
+			if err == nil && disk.Exists(g.cell(p, &quoted{spec: r, base: runplan.BaseDigest(g.base)}, first, factor).Folder) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// byRule is the run of a setting with the values of the section training, but for its seed and name. Nothing depends on
+// the method but what is trained, the scale of the rate and the steps that the file gives it.
+func byRule(c *config.CompareSpec, s Setting, scored bool) *config.RunSpec {
 	m, _ := config.ParseMethod(s.Method)
 	r := c.Run(m)
 	r.Seed, r.Privacy.Epsilon, r.DataShare = 0, s.Epsilon, s.Share
@@ -41,10 +71,7 @@ func byRule(c *config.CompareSpec, base *pretrained.Base, s Setting, scored bool
 		r.Score = &score
 	}
 	if m.Kind == config.MethodDefault {
-		if err := draft.Recommend(r, base); err != nil {
-			return r, err
-		}
-		return r, r.Validate()
+		return r
 	}
 	f, n := &r.Finetune, r.Nominal()
 	f.Batch = max(1, min(c.Training.Batch, n/3))
@@ -59,7 +86,7 @@ func byRule(c *config.CompareSpec, base *pretrained.Base, s Setting, scored bool
 	if m.Mixture {
 		r.Mixture = config.DefaultMixture()
 	}
-	return r, r.Validate()
+	return r
 }
 
 // setRate sets a rate that falls to a tenth.

@@ -31,7 +31,7 @@ func (g *Grid) Run(ctx context.Context, site Site, obs watch.Observer, told func
 	if b := plan.Budget; b != nil && b.Refusal != "" {
 		return nil, fmt.Errorf("nothing was run: %s", b.Refusal)
 	}
-	if err := g.sameImages(site); err != nil {
+	if err := cmp.Or(g.sameImages(site), g.keepTuned()); err != nil {
 		return nil, err
 	}
 	if !g.spec.Data.Public {
@@ -109,7 +109,7 @@ func (g *Grid) preflight(ctx context.Context, site Site, obs watch.Observer) err
 		}
 		checked[v] = true
 		if err := cmp.Or(ctx.Err(), checker.Preflight(ctx, c)); err != nil {
-			return fmt.Errorf("cell %s: %w", c.Spec.Name, err)
+			return fmt.Errorf("cell %s: %w", c.Label, err)
 		}
 	}
 	return nil
@@ -128,7 +128,7 @@ func (g *Grid) carryOut(ctx context.Context, site Site, obs watch.Observer, left
 				return err
 			}
 			begun++
-			obs.Note(fmt.Sprintf("cell %d of %d: %s", begun, left, c.Spec.Name))
+			obs.Note(fmt.Sprintf("cell %d of %d: %s", begun, left, c.Label))
 			if err := g.finish(ctx, site, obs, c); err != nil {
 				return err
 			}
@@ -150,10 +150,10 @@ func (g *Grid) finish(ctx context.Context, site Site, obs watch.Observer, c *Cel
 		return err
 	}
 	if !g.spec.Data.Public {
-		return fmt.Errorf("cell %s failed, so no share/ is written; the same command goes on with it, within the ε that it has reserved: %w", c.Spec.Name, err)
+		return fmt.Errorf("cell %s failed, so no share/ is written; the same command goes on with it, within the ε that it has reserved: %w", c.Label, err)
 	}
 	g.failed[c.Folder] = true
-	obs.Note(fmt.Sprintf("%s failed: %v", c.Spec.Name, err))
+	obs.Note(fmt.Sprintf("%s failed: %v", c.Label, err))
 	return nil
 }
 

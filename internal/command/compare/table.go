@@ -13,6 +13,7 @@ import (
 // table has a line for each ε and method, and a column for each share. Every format shows the same one.
 type table struct {
 	Caption string
+	Label   string   // of the column of methods
 	Head    []string // of the columns of accuracies
 	Lines   []line
 	Notes   []string // numbered from 1
@@ -31,6 +32,9 @@ type entry struct {
 
 func (r *Results) table() table {
 	t := table{Caption: fmt.Sprintf("%s: accuracy in %%, mean ± standard deviation over seeds, by the nominal number of private %s; δ = %g.", r.Name, r.Unit, r.Delta)}
+	if t.Label = "method"; r.Swept != nil {
+		t.Label = "setting"
+	}
 	switch {
 	case r.Overdrawn:
 		t.Caption += fmt.Sprintf(" Each ε is one run's. The data domain is overdrawn: its ε = %g does not cover them.", r.DomainEpsilon)
@@ -108,7 +112,7 @@ func (r *Results) Text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\n", t.Caption)
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(w, "ε\tmethod\t%s\n", strings.Join(t.Head, "\t"))
+	fmt.Fprintf(w, "ε\t%s\t%s\n", t.Label, strings.Join(t.Head, "\t"))
 	for _, l := range t.Lines {
 		fmt.Fprintln(w, strings.Join(l.cells(terminal.Harmless, "%s"), "\t"))
 	}
@@ -125,7 +129,7 @@ func (r *Results) Text() string {
 
 func (r *Results) markdown(t table) []byte {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n\n| ε | method | %s |\n|---|---|%s\n", markdownText(t.Caption), strings.Join(t.Head, " | "), strings.Repeat("--:|", len(t.Head)))
+	fmt.Fprintf(&b, "%s\n\n| ε | %s | %s |\n|---|---|%s\n", markdownText(t.Caption), t.Label, strings.Join(t.Head, " | "), strings.Repeat("--:|", len(t.Head)))
 	for _, l := range t.Lines {
 		fmt.Fprintf(&b, "| %s |\n", strings.Join(l.cells(markdownText, "**%s**"), " | "))
 	}
@@ -143,8 +147,8 @@ func (r *Results) markdown(t table) []byte {
 // latex needs the package booktabs.
 func (r *Results) latex(t table) []byte {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%% \\usepackage{booktabs}\n\\begin{table}\n\\centering\n\\caption{%s}\n\\begin{tabular}{rl%s}\n\\toprule\n$\\varepsilon$ & method",
-		latexText(t.Caption), strings.Repeat("r", len(t.Head)))
+	fmt.Fprintf(&b, "%% \\usepackage{booktabs}\n\\begin{table}\n\\centering\n\\caption{%s}\n\\begin{tabular}{rl%s}\n\\toprule\n$\\varepsilon$ & %s",
+		latexText(t.Caption), strings.Repeat("r", len(t.Head)), t.Label)
 	for _, head := range t.Head {
 		b.WriteString(" & " + latexText(head))
 	}

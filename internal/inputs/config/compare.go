@@ -5,14 +5,16 @@ import (
 	"strings"
 )
 
-// CompareSpec is a grid of runs on the same images: one for each method, ε, share and seed. The settings that it leaves
-// open follow by one rule for all methods (internal/command/compare).
+// CompareSpec is a grid of runs on the same images: one for each method, ε, share and seed. A generator's keys that it
+// leaves out get the values that init would choose. With a Sweep, the runs are those of a run's file instead.
 type CompareSpec struct {
 	// Name identifies the comparison in tables and plots.
 	Name string `yaml:"name"`
 	Data Data   `yaml:"data"`
 	// Base is the public model that every generator fine-tunes.
-	Base    string         `yaml:"base"`
+	Base string `yaml:"base"`
+	// Encoder is the guide's encoder in the method default: a folder, a name on the hub, or none. Left out, it is the one that init takes.
+	Encoder string         `yaml:"encoder"`
 	Privacy ComparePrivacy `yaml:"privacy"`
 	// Methods lists the methods to compare: default, which is the generator that `dploda init` writes; direct; or one of loda,
 	// lora and full. These three may be followed by +mixture.
@@ -34,6 +36,9 @@ type CompareSpec struct {
 	Workers  Workers   `yaml:"workers"`
 
 	Overrides []Override `yaml:"-"` // the keys that the file does not decide
+	Sweep     *Sweep     `yaml:"-"`
+
+	file *document `yaml:"-"`
 }
 
 // ComparePrivacy holds the privacy settings that all runs of a comparison share.
@@ -47,7 +52,7 @@ type ComparePrivacy struct {
 	Adjacency string `yaml:"adjacency"`
 }
 
-// Training is how much every run of a comparison computes.
+// Training is how much every run of a comparison computes. For loda, lora and full, a key that is left out has its tuned value.
 type Training struct {
 	// Batch is the expected batch size. A run lowers it to at most a third of its units.
 	Batch int `yaml:"batch"`
@@ -157,6 +162,50 @@ func (s *CompareSpec) Run(m Method) *RunSpec {
 	r.Finetune.TimePower, r.Finetune.LabelDrop, r.Finetune.Beta1 = t.TimePower, t.LabelDrop, t.Beta1
 	r.fill()
 	return &r
+}
+
+// runKeys are the keys of a run that follow from one of the section training.
+var runKeys = map[string][]string{
+	"batch": {"finetune.batch"}, "steps": {"finetune.steps", "finetune.ema"}, "copies": {"finetune.copies"},
+	"rank": {"adapter.rank", "adapter.alpha", "adapter.targets"}, "class_rate": {"adapter.class_multiplier"},
+	"time_range": {"finetune.time_range"}, "time_power": {"finetune.time_power"}, "label_drop": {"finetune.label_drop"}, "beta1": {"finetune.beta1"},
+}
+
+// LeaveOpen gives a method's run tuned defaults, for the keys that the comparison's file does not decide.
+func (s *CompareSpec) LeaveOpen(r *RunSpec, m Method) {
+	r.Defaults, r.file = DefaultsTuned, &document{name: s.file.name, lines: s.file.lines, keys: map[string]place{}}
+	decide := func(own string, keys ...string) {
+		for _, key := range keys {
+			if s.file.decides(own, s.Overrides) {
+				r.file.keys[key] = s.file.keys[own]
+			}
+		}
+	}
+	for _, k := range r.TunedKeys() {
+		if m.Kind != MethodDefault || k.Path == "sample.images" || strings.HasPrefix(k.Path, "evaluate.") {
+			decide(k.Path, k.Path)
+		}
+	}
+	if m.Kind == MethodDefault {
+		return
+	}
+	r.file.keys["adapter.kind"] = s.file.keys["methods"]
+	for own, keys := range runKeys {
+		decide("training."+own, keys...)
+	}
+	if m.Kind == "full" && s.Training.FullSteps > 0 {
+		decide("training.full_steps", runKeys["steps"]...)
+	}
+}
+
+func (s *CompareSpec) keepFile(file *document) { s.file = file }
+
+// File is the path that the comparison was read from.
+func (s *CompareSpec) File() string {
+	if s.Sweep != nil {
+		return s.Sweep.path
+	}
+	return s.file.name
 }
 
 // Validate reports the first impossible value. It is no error if one method cannot work at one setting: that row of the

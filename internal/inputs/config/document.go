@@ -363,7 +363,9 @@ func (d *document) locate(err error, overrides []Override) error {
 		return err
 	}
 	for _, o := range overrides {
-		if o.Key == impossible.Key {
+		if o.Key == impossible.Key && o.Source == sweepFlag {
+			return err
+		} else if o.Key == impossible.Key {
 			return fmt.Errorf("the environment's %s: %w", o.Source, err)
 		}
 	}

@@ -111,8 +111,8 @@ type spec[T any] interface {
 	Validate() error
 }
 
-// parse fills s, which holds the defaults, from the file and the environment.
-func parse[T any, S spec[T]](name string, content []byte, env Lookup, s S) (S, error) {
+// parse fills s, which holds the defaults, from the file and the environment. Each of set then changes further keys of s.
+func parse[T any, S spec[T]](name string, content []byte, env Lookup, s S, set ...func() []Override) (S, error) {
 	doc, err := parseDocument(name, content, reflect.TypeFor[T]())
 	if err != nil {
 		return nil, err
@@ -133,9 +133,12 @@ func parse[T any, S spec[T]](name string, content []byte, env Lookup, s S) (S, e
 	if err != nil {
 		return nil, err
 	}
+	for _, set := range set {
+		overrides = append(overrides, set()...)
+	}
 	spec.FieldByName("Overrides").Set(reflect.ValueOf(overrides))
 	s.fill()
-	if run, ok := any(s).(*RunSpec); ok {
+	if run, ok := any(s).(interface{ keepFile(*document) }); ok {
 		run.keepFile(doc)
 	}
 	if err := s.Validate(); err != nil {

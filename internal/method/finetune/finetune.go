@@ -44,7 +44,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 		return nil, err
 	}
 	s := adapter.Spec{Kind: adapter.Kind(c.Kind), Rank: c.Rank, Alpha: c.Alpha, Nonlinearity: c.Nonlinearity, Targets: c.Targets, Classes: classes}
-	if s.Prompts, err = prompts(r); err != nil {
+	if s.Prompts, err = r.Prompts(); err != nil {
 		return nil, err
 	}
 	dim, err := s.Dim(r.Base.Config)
@@ -124,6 +124,8 @@ func (p *finetune) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learne
 	}
 	return dpsgd.NewLearner(p.run.Spec.Finetune, m, model)
 }
+
+func (p *finetune) Forecast() phase.Forecast { return phase.Forecast{Notes: p.run.AboutPrompts()} }
 
 // Report adds nothing: the report is about the images.
 func (p *finetune) Report(context.Context, *phase.Outcome) (section.Section, error) {

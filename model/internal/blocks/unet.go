@@ -15,7 +15,7 @@ type UNet struct {
 	OutChannels int
 	Levels      []Level   // from the finest
 	Middle      Attention // between the two residual blocks of the coarsest level; nil: nothing
-	MiddleLacks int       // so many of those two, from the last; distilled networks lack both
+	MiddleLacks int       // so many of those two, from the last; the small editions of Stable Diffusion lack both
 	Groups      int       // of the group norms
 	Eps         float64
 	ScaleShift  bool // see Residual

@@ -8,11 +8,12 @@ from dploda.results import Agreement, Budget, DiceScore, LabelScore, Plan, Previ
 from dploda.sampler import Samples
 from dploda.share import Dataset, Share, run
 from dploda.site import Site
+from dploda.sweeps import compare
 from dploda.synthesizer import Synthesizer
 
 __all__ = [
     "Agreement", "Budget", "Cluster", "Dataset", "DiceScore", "Error", "Interrupted", "LabelScore", "Plan", "Preview", "Samples", "Score", "Share",
-    "Site", "Synthesizer", "command", "run", "save_monai_base",
+    "Site", "Synthesizer", "command", "compare", "run", "save_monai_base",
 ]
 
 __version__: str

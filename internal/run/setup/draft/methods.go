@@ -9,12 +9,34 @@ import (
 	"github.com/dploda/dploda/internal/method/mixture/latent"
 	"github.com/dploda/dploda/internal/method/score"
 	"github.com/dploda/dploda/internal/nn/classifier"
+	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/model/pretrained"
 )
 
-// Recommend gives a config the generator that init would write, and keeps its sample.images, evaluate and score.
+// UseDefaultMethod gives a config the sections that init writes for its default method. Tune supplies their values.
+// encoder is as init's flag has it.
+func UseDefaultMethod(spec *config.RunSpec, base *pretrained.Base, encoder string) {
+	spec.Mixture = config.DefaultMixture()
+	r := runOf(spec, base)
+	if !guide.Fits(r) {
+		return
+	}
+	spec.Guide = config.DefaultGuide()
+	if !r.Regions.Empty() {
+		spec.Regions = config.DefaultRegions()
+	}
+	if d := (&draft{base: base}); encoder == "" && d.longerSide() >= d.minEncodedSide() {
+		encoder = vit.Default
+	}
+	if encoder != "none" {
+		spec.Guide.Encoder = encoder
+	}
+}
+
+// Recommend is for the cells of stored comparisons. It gives a config the generator of init --encoder none, and keeps
+// its sample.images, evaluate and score.
 func Recommend(spec *config.RunSpec, base *pretrained.Base) error {
 	images, evaluate := spec.Sample.Images, spec.Evaluate
 	if err := recommend(runOf(spec, base), spec.Data.Grouped()); err != nil {

@@ -10,7 +10,6 @@ import (
 	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs/config"
-	"github.com/dploda/dploda/internal/method/finetune"
 	"github.com/dploda/dploda/model/pretrained"
 )
 
@@ -54,7 +53,7 @@ func (d *draft) fitImages() error {
 		}
 	}
 	d.notes = slices.Concat(d.notes, d.aboutSizes(box, canvas))
-	for _, note := range finetune.AboutPrompts(d.run()) {
+	for _, note := range d.run().AboutPrompts() {
 		d.notes = append(d.notes, problem.PoorPrompts.New(note))
 	}
 	d.base, err = d.base.ForThumbnails(d.image, d.thumbnail)

@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"math"
 	"path/filepath"
 	"slices"
 
@@ -29,6 +30,7 @@ func Tune(spec *config.RunSpec, source string) (*config.RunSpec, error) {
 	if err := setTuned(runOf(tuned, base), spec.Data.Grouped()); err != nil {
 		return nil, err
 	}
+	targets := tuned.Adapter.Targets
 	// An impossible config must not reach the plan, and only this error has its place in the file.
 	if _, err := spec.WithTuned(tuned); err != nil {
 		return nil, err
@@ -36,7 +38,21 @@ func Tune(spec *config.RunSpec, source string) (*config.RunSpec, error) {
 	if err := fitToNoise(tuned, func() (*runplan.Plan, error) { return runplan.New(tuned, base) }); err != nil {
 		return nil, err
 	}
+	if spec.Adapter.Kind == "full" {
+		trainOwnWeights(tuned, base, targets)
+	}
 	return spec.WithTuned(tuned)
+}
+
+// trainOwnWeights keeps all of the usual targets. It lowers the rate, since the base's weights are trained already,
+// where an adapter's begin at zero. The class embedding keeps its own rate. Source: the runs of examples/compare-mnist.yaml.
+func trainOwnWeights(s *config.RunSpec, base *pretrained.Base, targets []string) {
+	const slower = 10
+	s.Adapter.Targets = targets
+	setLearningRate(&s.Finetune, math.Round(s.Finetune.LearningRate*1e6)/(1e6*slower))
+	if base.Text == nil {
+		s.Adapter.ClassMultiplier *= slower
+	}
 }
 
 // TuneForFolder tunes the config of a run in a folder. A run that has begun there keeps the values that it stored,

@@ -1,4 +1,4 @@
-package finetune
+package phase
 
 import (
 	"errors"
@@ -6,12 +6,10 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-
-	"github.com/dploda/dploda/internal/phase"
 )
 
-// prompts returns those of the run's classes; nil unless its base is a text-to-image one.
-func prompts(r *phase.Run) ([]string, error) {
+// Prompts returns those of the run's classes; nil unless its base is a text-to-image one.
+func (r *Run) Prompts() ([]string, error) {
 	c, encoder := r.Spec.Adapter, r.Base.TextEncoder()
 	switch {
 	case encoder == nil && len(c.Prompts) > 0:
@@ -44,8 +42,8 @@ func prompts(r *phase.Run) ([]string, error) {
 var meaningless = regexp.MustCompile(`^(?i:class|label|category)?\PL*[a-zA-Z]?\PL*$`)
 
 // AboutPrompts warns of prompts that do not tell the network what their classes are.
-func AboutPrompts(r *phase.Run) (notes []string) {
-	all, _ := prompts(r) // newPhase reports the error
+func (r *Run) AboutPrompts() (notes []string) {
+	all, _ := r.Prompts() // fine-tuning reports the error
 	var codes []string
 	for i, prompt := range all {
 		if _, given := r.Spec.Adapter.Prompts[r.Classes[i]]; !given && meaningless.MatchString(prompt) {
@@ -60,5 +58,3 @@ func AboutPrompts(r *phase.Run) (notes []string) {
 	}
 	return notes
 }
-
-func (p *finetune) Forecast() phase.Forecast { return phase.Forecast{Notes: AboutPrompts(p.run)} }
