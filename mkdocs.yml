@@ -58,6 +58,7 @@ nav:
       - planning.md
       - bases.md
       - sites.md
+      - recipient.md
       - evaluation.md
       - sampling.md
       - troubleshooting.md

@@ -15,6 +15,7 @@ func addCommands(root *cobra.Command) {
 
 	add = group(root, "Results")
 	add(computing(newSample()), "sample --run run/demo --n 1000 --seed 2 --out more")
+	add(computing(newClassify()), "classify pictures --run share", "classify pictures --run share --adapt labelled --save mine.safetensors")
 	add(computing(newExport()), "export --format diffusers --run run/demo --out exported")
 	add(computing(newAccuracy()), "accuracy run.yaml")
 	add(computing(newRetrain()), "retrain --run run/demo --n 20000 --out retrained")

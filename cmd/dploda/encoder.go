@@ -23,7 +23,7 @@ func (o output) downloadGuide(cmd *cobra.Command, spec *config.RunSpec) error {
 	}
 	spec.EncoderFolder = disk.Find(spec.Encoder(), spec.Data.Beside)
 	key := "guide.encoder"
-	if spec.Direct.IsGuide() {
+	if spec.Direct.OnFeatures() {
 		key = "direct.encoder"
 	}
 	if _, err := o.download(cmd, &spec.EncoderFolder, hub.Transformer); err != nil {

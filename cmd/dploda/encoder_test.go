@@ -19,7 +19,7 @@ import (
 func encoderConfig(t *testing.T, encoder string) string {
 	path := tinyThere(t, "tiny.yaml")
 	text := strings.NewReplacer(
-		"mixture: {format: 3, share: 0.2, components: 1}", "mixture: {format: 6, share: 0.3, components: 2}\nguide: {format: 6, share: 0.5, steps: 30, encoder_steps: 2, encoder: '"+encoder+"'}",
+		"mixture: {format: 3, share: 0.2, components: 1}", "mixture: {format: 6, share: 0.3, components: 2}\nguide: {format: 6, share: 0.4, linear_share: 0.1, steps: 30, encoder_steps: 2, encoder: '"+encoder+"'}",
 		"steps: 8", "steps: 2", "300", "60", "images: 20", "images: 10",
 	).Replace(string(read(t, path)))
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
@@ -119,6 +119,7 @@ func TestAnEncoderThatOnlyTheOperatorHas(t *testing.T) {
 	if !bytes.Equal(read(t, here, "share", "samples.npz"), read(t, there, "share", "samples.npz")) {
 		t.Error("the cluster draws other images")
 	}
+	sameFile(t, filepath.Join(here, "share", "linear.safetensors"), filepath.Join(there, "share", "linear.safetensors"))
 	for _, source := range [][]string{{"--job", j.Job.Short()}, {"--run", here, "--encoder", vittest.Write(t, 1)}} {
 		again := t.TempDir()
 		o.ok(append([]string{"sample", "--own", "--out", again}, source...)...)

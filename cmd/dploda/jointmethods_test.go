@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/data/testfiles"
+	"github.com/dploda/dploda/internal/nn/vit/vittest"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
@@ -36,11 +37,11 @@ func labelledPatients(h hospital) []string {
 		table += fmt.Sprintf("%s/%d.png,p%d,%s,%s,%s\n", class, i%300, i/2, class, []string{"lung", organ}[i/2%2], []string{"no", "yes"}[i/4%2])
 	}
 	h.write([]byte(table), "cells", "labels.csv")
-	flags := []string{"--table", "labels.csv", "--unit-column", "patient", "--label", "type", "--label", "organ"}
+	flags := []string{"--table", "labels.csv", "--unit-column", "patient", "--label", "type", "--label", "organ", "--encoder", vittest.Write(h.t, 1)}
 	if h.name == "south" {
 		return append(flags, "--label", "smoker", "--map", "liver=liver")
 	}
-	return append(flags, shortRun...)
+	return slices.Concat(flags, shortRun, []string{"--set=guide.steps=15", "--set=guide.encoder_steps=1"})
 }
 
 // maskedImages have one kind of region, which is another at each site.
@@ -74,7 +75,7 @@ func TestEveryMethodRunsJointly(t *testing.T) {
 		prepare func(hospital) []string
 		stated  []string
 	}{
-		"labels": {labelledPatients, []string{`"liver"`, `"skin"`, `"smoker"`, `"unit": "group`}},
+		"labels": {labelledPatients, []string{`"liver"`, `"skin"`, `"smoker"`, `"unit": "group`, "linear.safetensors"}},
 		"masks":  {maskedImages, []string{`"polyp"`, `"tool"`}},
 		"loda":   {lodaAlone, []string{`"trusted": 2`}},
 	} {

@@ -52,6 +52,8 @@ def main():
         sys.exit(__doc__)
     weights, data = load_file(sys.argv[1]), np.load(sys.argv[2])
     with safe_open(sys.argv[1], framework="pt") as f:
+        if "dploda.linear" in f.metadata():
+            sys.exit("this classifier needs its encoder: load it with dploda.Classifier(FILE).module()")
         guide = Guide(weights, json.loads(f.metadata()["dploda.settings"])) if "dploda.guide" in f.metadata() else None
         contrast = f.metadata().get("network") == "cnn-contrast"
     images = torch.from_numpy(data["arr_0"]).permute(0, 3, 1, 2)

@@ -100,7 +100,7 @@ func Source(d config.Data, folder string) dataset.Source {
 			Slices: codec.Slices(d.Slices), SkipDICOM: d.SkipDICOM, Manifest: ManifestFile(d, folder), Attributes: d.Attributes,
 		},
 		Cohort:    findPrivate(d.Cohort, d.Beside, folder),
-		Transform: transform(d.Transform), LeaveOut: d.Unusable == config.FilesLeaveOut || d.Corrupt == config.FilesLeaveOut,
+		Transform: Transform(d.Transform), LeaveOut: d.Unusable == config.FilesLeaveOut || d.Corrupt == config.FilesLeaveOut,
 	}
 }
 
@@ -116,7 +116,8 @@ func annotations(a *config.Annotations) *annotation.Spec {
 	return out
 }
 
-func transform(t config.Transform) dataset.Transform {
+// Transform returns the steps that a config's data.transform names.
+func Transform(t config.Transform) dataset.Transform {
 	out := dataset.Transform{Upright: t.Upright, Background: t.Background, Channels: t.Channels, KeepProportions: t.KeepProportions, MaxStretch: t.MaxStretch, Fill: t.Fill}
 	if t.Window == config.WindowDICOM || t.Window == config.WindowMinMax {
 		out.Window.Own = string(t.Window)

@@ -7,6 +7,7 @@ import (
 	"github.com/dploda/dploda/internal/method/finetune"
 	"github.com/dploda/dploda/internal/method/guide"
 	"github.com/dploda/dploda/internal/method/labels"
+	"github.com/dploda/dploda/internal/method/linear"
 	"github.com/dploda/dploda/internal/method/mixture"
 	"github.com/dploda/dploda/internal/method/mixture/latent"
 	"github.com/dploda/dploda/internal/method/region"
@@ -23,6 +24,7 @@ var All = []phase.Method{
 	mixture.After(labels.Method),
 	guide.After(labels.Method),
 	region.After(labels.Method),
+	linear.Method,
 	finetune.Method,
 	direct.Method,
 	score.AuditedOn(direct.Method),

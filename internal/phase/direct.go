@@ -29,19 +29,23 @@ func (r *Run) ReportDirect(ctx context.Context, o *Outcome, c *section.Classifie
 	if o.Test == nil {
 		return s, nil
 	}
-	path := o.Folder.Share(section.ClassifierFile)
+	predicted, err := o.Predict(ctx, r.Opener, section.ClassifierFile)
+	if err == nil {
+		c.Test = section.NewScores(o.Test, predicted, r.Classes)
+	}
+	return s, err
+}
+
+// Predict classifies the test images by a file in share/.
+func (o *Outcome) Predict(ctx context.Context, opener task.Opener, file string) ([]int, error) {
+	path := o.Folder.Share(file)
 	content, err := os.ReadFile(path)
 	if err != nil {
-		return s, err
+		return nil, err
 	}
-	trained, err := r.Opener.Open(content, o.Device, runtime.NumCPU())
+	trained, err := opener.Open(content, o.Device, runtime.NumCPU())
 	if err != nil {
-		return s, fmt.Errorf("%s is damaged: %w", path, err)
+		return nil, fmt.Errorf("%s is damaged: %w", path, err)
 	}
-	predicted, err := trained.Predict(ctx, o.Test)
-	if err != nil {
-		return s, err
-	}
-	c.Test = section.NewScores(o.Test, predicted, r.Classes)
-	return s, nil
+	return trained.Predict(ctx, o.Test)
 }

@@ -188,7 +188,7 @@ type Forecast struct {
 	Notes   []string // what to know before the budget is spent
 	Work    []Work
 	// ClassSignal is the number of units in an average class divided by the noise multiplier. Only a phase that decides
-	// what the images show sets it, and the forecast's verdict then follows from it.
+	// what the run's result shows sets it, and the forecast's verdict then follows from it.
 	ClassSignal float64
 	Thinned     float64 // the fraction of the phase's budget, in μ² of Gaussian DP, that is lost because it reads only some units
 	CacheBytes  int64   // the memory that each worker holds while the phase lasts

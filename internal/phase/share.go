@@ -48,7 +48,7 @@ func (r *Run) shares() (sum float64) {
 		sum += m.Share
 	}
 	if g := r.Spec.Guide; g.Current() {
-		sum += g.Share
+		sum += g.Share + g.LinearShare
 	}
 	if r.Spec.Regions != nil {
 		sum += r.Spec.Regions.Share

@@ -49,6 +49,17 @@ func (r *Report) judgement(runDir string) string {
 	if r.Direct || len(r.Classifiers) == 0 {
 		return "That is poor. " + costly
 	}
+	if private := r.Score.Private; private != nil {
+		gap, clear := r.Score.Gap()
+		switch {
+		case clear:
+			return fmt.Sprintf("That is poor, but the private classifier is %.0f points better. So the likely cause is not the privacy noise: the synthetic images lose what the run has learnt, "+
+				"or a small network cannot learn it from them. To classify, use the private classifier, with 'dploda classify'. To learn from the images, start from a pre-trained network.", 100*gap)
+		case private.Poor():
+			return "That is poor, and so is the private classifier, which learnt from the real images. So the likely cause lies before the synthetic images: " +
+				"too few units for this ε, or classes that the encoder cannot tell apart at this size. " + costly
+		}
+	}
 	cause, flags := r.diagnose(r.Classifiers[0])
 	if flags == "" {
 		return fmt.Sprintf("That is poor, and the images are the likely cause, not the classifier: %s. Looking at the images beside real ones, with 'dploda nearest', costs no ε. %s", cause, costly)

@@ -64,6 +64,23 @@ func TestAdviceNamesWhatIsFreeFirst(t *testing.T) {
 	}
 }
 
+func TestThePrivateClassifierTellsWhereAPoorResultComesFrom(t *testing.T) {
+	for right, want := range map[float64]string{90: "is 30 points better", 62: "lies before the synthetic images"} {
+		r := &Report{Score: section.NewScore(60, 40, 3), SyntheticImages: 2000, Classifiers: []*Classifier{{TrainedImages: 1800, Epochs: 80}}}
+		r.Score.Private = section.NewScore(right, 100-right, 3)
+		r.Score.Chance, r.Score.Private.Chance = 0.5, 0.5
+		page, err := r.HTML(nil, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, text := range []string{r.Summary("run"), string(page)} {
+			if !strings.Contains(text, want) || !strings.Contains(text, section.Percent(right/100)) {
+				t.Errorf("want %q and both scores in:\n%s", want, text)
+			}
+		}
+	}
+}
+
 func TestRetrainingIsAdvisedWithItsTime(t *testing.T) {
 	for speed, want := range map[float64]string{0.55: "about 10 hours", 20: "about 17 minutes", 0: "10 times as long"} {
 		r := &Report{Score: section.NewScore(50, 50, 1), SyntheticImages: 2000, SamplesPerSec: speed, Classifiers: []*Classifier{{TrainedImages: 1800, Epochs: 80}}}

@@ -145,6 +145,9 @@ func (p firstPage) accuracy() (text string) {
 	default:
 		return ""
 	}
+	if own := s.Private; own != nil && own.Balanced() {
+		text += " The private classifier in this folder, which learned from the real images, reached " + section.WithError(*own.ByClass.BalancedAccuracy, own.ByClass.Error, own.ByClass.Interval) + "."
+	}
 	if s.Inconclusive() {
 		return text + " That does not show that it has learned anything."
 	}

@@ -292,4 +292,7 @@ func (r *Report) summariseScore(line func(label, format string, args ...any)) {
 			line("  recall of "+terminal.Harmless(class.Name), "%s", class.Sentence())
 		}
 	}
+	if s.Private != nil {
+		line("the private classifier", "%s", s.Private.Sentence())
+	}
 }

@@ -228,7 +228,7 @@ func (s *CompareSpec) Validate() error {
 	c.require("seeds", cells <= mostCells, "with methods, epsilons, shares and tune makes %.0f runs; a comparison has %d at most", cells, mostCells)
 	s.Training.check(&c)
 	s.Direct.check(&c)
-	c.require("direct.kind", !s.Direct.IsGuide(), "must be cnn in a comparison: guide is for single runs")
+	c.require("direct.kind", !s.Direct.OnFeatures(), "must be cnn in a comparison: the other kinds are for single runs")
 	s.Score.check(&c)
 	c.require("score.test_images", !s.Score.TestImages, "is for single runs: a comparison holds units out by score.held_out")
 	c.require("score", !s.Data.Public || len(s.Tune) > 0 || s.Score == *DefaultScore(), "is for private images and for tune: images declared public are tested exactly")

@@ -8,12 +8,12 @@ import (
 // Direct makes a run train a classifier on the private images in place of a generator. The
 // section finetune says how; there is no base, and no image is drawn.
 type Direct struct {
-	// Kind is cnn for a small convolutional network, or guide for a linear classifier of texture statistics. A guide
-	// takes no augmentation, and of the section finetune only batch and steps.
+	// Kind is cnn for a small convolutional network, guide for a linear classifier of texture statistics, or linear for one
+	// of an encoder's features. The last two take no augmentation, and of the section finetune only batch and steps.
 	Kind string `yaml:"kind"`
 	// Image is the [channels, height, width] of the classifier's input. It is public.
 	Image []int `yaml:"image"`
-	// Encoder gives a guide the features of a pre-trained DINOv2 too, as guide.encoder does.
+	// Encoder is a pre-trained DINOv2, as in guide.encoder. The kind linear needs one, and a guide may have one.
 	Encoder string `yaml:"encoder,omitempty"`
 	// Degrees is the largest random rotation of an augmented copy.
 	Degrees float64 `yaml:"degrees"`
@@ -27,20 +27,28 @@ type Direct struct {
 
 // The kinds of direct classifiers.
 const (
-	DirectCNN   = "cnn"
-	DirectGuide = "guide"
+	DirectCNN    = "cnn"
+	DirectGuide  = "guide"
+	DirectLinear = "linear"
 )
 
 // IsGuide reports whether the section exists and asks for the guide's classifier.
 func (d *Direct) IsGuide() bool { return d != nil && d.Kind == DirectGuide }
 
+// IsLinear reports whether the section exists and asks for a linear classifier of an encoder's features.
+func (d *Direct) IsLinear() bool { return d != nil && d.Kind == DirectLinear }
+
+// OnFeatures reports whether the section exists and asks for a classifier of fixed features, which may be an encoder's.
+func (d *Direct) OnFeatures() bool { return d.IsGuide() || d.IsLinear() }
+
 // DefaultDirect returns the defaults of the section direct.
 func DefaultDirect() *Direct { return &Direct{Kind: DirectCNN, Image: []int{1, 28, 28}} }
 
 func (d Direct) check(c *checker) {
-	c.oneOf("direct.kind", d.Kind, DirectCNN, DirectGuide)
+	c.oneOf("direct.kind", d.Kind, DirectCNN, DirectGuide, DirectLinear)
 	c.shape("direct.image", d.Image)
-	c.require("direct.encoder", d.Encoder == "" || d.Kind == DirectGuide, "needs direct.kind guide")
+	c.require("direct.encoder", d.Encoder == "" || d.OnFeatures(), "needs direct.kind guide or linear")
+	c.require("direct.encoder", d.Encoder != "" || !d.IsLinear(), "must be given with direct.kind linear, such as hf:facebook/dinov2-small")
 	c.require("direct.degrees", d.Degrees >= 0 && d.Degrees <= 180, "must lie from 0 to 180, not %v", d.Degrees)
 	c.decay("direct.scale", d.Scale)
 	c.decay("direct.shift", d.Shift)
@@ -50,7 +58,7 @@ func (d Direct) check(c *checker) {
 func (r *RunSpec) checkDirect(c *checker) {
 	r.Direct.check(c)
 	usual := defaultRun()
-	if r.Direct.IsGuide() {
+	if r.Direct.OnFeatures() {
 		c.within("finetune.steps", r.Finetune.Steps, MinGuideSteps, maxSteps)
 		c.guideReads("direct", *r.Direct, *DefaultDirect(), "kind", "image", "encoder")
 		c.guideReads("finetune", r.Finetune, usual.Finetune, guideFinetuneKeys...)
@@ -75,7 +83,7 @@ func (r *RunSpec) checkDirect(c *checker) {
 	}
 }
 
-// guideFinetuneKeys are the keys of finetune that a direct guide reads.
+// guideFinetuneKeys are the keys of finetune that a direct classifier of fixed features reads.
 var guideFinetuneKeys = []string{"batch", "steps"}
 
 // guideReads requires all keys of the section name, except keys, to have their defaults. said is the section as the
@@ -83,7 +91,7 @@ var guideFinetuneKeys = []string{"batch", "steps"}
 func (c *checker) guideReads(name string, said, usual any, keys ...string) {
 	for f := range fields(reflect.TypeOf(said)) {
 		value := func(section any) any { return reflect.ValueOf(section).FieldByIndex(f.Index).Interface() }
-		c.require(name+"."+yamlName(f), slices.Contains(keys, yamlName(f)) || reflect.DeepEqual(value(said), value(usual)), "has no effect with direct.kind guide: leave it out")
+		c.require(name+"."+yamlName(f), slices.Contains(keys, yamlName(f)) || reflect.DeepEqual(value(said), value(usual)), "has no effect with direct.kind guide or linear: leave it out")
 	}
 }
 

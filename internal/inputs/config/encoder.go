@@ -5,7 +5,7 @@ import "strings"
 // Encoder is the run's vision transformer as the config names it, "" if it has none.
 func (r *RunSpec) Encoder() string {
 	switch {
-	case r.Direct.IsGuide():
+	case r.Direct.OnFeatures():
 		return r.Direct.Encoder
 	case r.Guide != nil:
 		return r.Guide.Encoder
@@ -18,7 +18,7 @@ func (r *RunSpec) Encoder() string {
 func (r *RunSpec) NameEncoder(name string) {
 	switch {
 	case r.Encoder() == "":
-	case r.Direct.IsGuide():
+	case r.Direct.OnFeatures():
 		direct := *r.Direct
 		direct.Encoder, r.Direct = name, &direct
 	default:

@@ -19,6 +19,17 @@ type Guide struct {
 	FastSteering bool `yaml:"fast_steering"`
 	// FastEncoding lets processors encode the private images in 8-bit integers too, which shortens the private phases. The guarantee is the same.
 	FastEncoding bool `yaml:"fast_encoding,omitempty"`
+	// LinearShare is the fraction of the privacy budget, as μ², that trains the private classifier on the encoder's features. It adds up with the other shares.
+	// Its tuned value follows from ε and the units of a class. With 0, the run has no such classifier.
+	LinearShare float64 `yaml:"linear_share,omitempty"`
+}
+
+// LinearShare returns guide.linear_share, or 0 without a guide.
+func (r *RunSpec) LinearShare() float64 {
+	if r.Guide == nil {
+		return 0
+	}
+	return r.Guide.LinearShare
 }
 
 // The formats of a guide and of a mixture (docs/compatibility.md).
@@ -49,6 +60,8 @@ func (r *RunSpec) checkGuide(c *checker) {
 	c.within("guide.encoder_steps", g.EncoderSteps, 0, 1000)
 	c.require("guide.encoder_steps", g.Encoder != "" || g.EncoderSteps == 0, "has no effect without guide.encoder")
 	c.require("guide.fast_steering", g.Encoder != "" || !g.FastSteering, "has no effect without guide.encoder")
+	c.decay("guide.linear_share", g.LinearShare)
+	c.require("guide.linear_share", g.Encoder != "" || g.LinearShare == 0, "needs guide.encoder")
 	c.require("guide.fast_encoding", g.Encoder != "" || !g.FastEncoding, "has no effect without guide.encoder")
 }
 

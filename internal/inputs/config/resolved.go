@@ -25,7 +25,7 @@ func (r *RunSpec) Shareable() []byte {
 	}
 	text := onlyKeys(part.text(sameRun), public)
 	for i, item := range text {
-		if item.Key == "finetune" && r.Direct.IsGuide() {
+		if item.Key == "finetune" && r.Direct.OnFeatures() {
 			text[i].Value = onlyKeys(item.Value.(yaml.MapSlice), guideFinetuneKeys)
 		}
 	}

@@ -44,7 +44,7 @@ const FurtherSeed uint64 = 1 << 32
 func SampleSeed(given *uint64, own bool) (*uint64, error) {
 	switch {
 	case own && given != nil:
-		return nil, errors.New("--own draws the run's own images, which have no seed: leave --seed out")
+		return nil, errors.New("the run's own images have no seed: ask for those or give a seed, not both")
 	case own || given != nil:
 		return given, nil
 	}

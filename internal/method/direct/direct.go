@@ -30,7 +30,7 @@ type direct struct {
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
 	c := r.Spec.Direct
-	if c == nil || c.IsGuide() {
+	if c == nil || c.OnFeatures() {
 		return nil, nil
 	}
 	net, err := classifier.NewDirect(device.Shape{C: c.Image[0], H: c.Image[1], W: c.Image[2]}, len(r.Classes))

@@ -9,16 +9,20 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/data/regions"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/labelprobe"
+	"github.com/dploda/dploda/internal/phase/linearmodel"
 	"github.com/dploda/dploda/internal/phase/segmenter"
 )
 
-// A variant is a score of so many classes, attributes and kinds of region.
+// A variant is a score of so many classes, attributes and kinds of region, and of a private classifier or none.
 type variant struct {
 	name                   string
 	classes, labels, kinds int
+	linear                 bool
 }
 
 func (v variant) of(trainer phase.Method) phase.Method {
@@ -32,13 +36,16 @@ func (v variant) of(trainer phase.Method) phase.Method {
 			r.Attributes = slices.Repeat(attributes.Schema{{Values: []string{"0", "1"}}}, v.labels)
 			r.Attributes[0].Values = []string{"a", "b", "c"}
 		}
+		if v.linear {
+			r.Spec.Guide, r.Encoder = &config.Guide{LinearShare: 0.1}, vit.Random(1)
+		}
 		p, err := newPhase(r)
 		r.Phases[len(r.Phases)-1] = &withModels{p, sync.OnceValues(func() (phase.Models, error) { return randomModels(r) })}
 		return err
 	}}
 }
 
-// withModels brings its own probe and segmenter, since an audit draws no images.
+// withModels brings its own probe, segmenter and private classifier, since an audit draws no images.
 type withModels struct {
 	phase.Phase
 	models func() (phase.Models, error)
@@ -60,7 +67,20 @@ func randomModels(r *phase.Run) (m phase.Models, err error) {
 	if !r.Regions.Empty() && err == nil {
 		m.Segmenter, err = randomSegmenter(r)
 	}
+	if r.ScoresLinear() && err == nil {
+		m.Linear, err = randomLinear(r)
+	}
 	return m, err
+}
+
+func randomLinear(r *phase.Run) ([]byte, error) {
+	e := r.Encoder
+	m := linearmodel.New(linearmodel.Settings{
+		Labels: []linearmodel.Label{{Values: r.Classes}}, Image: r.Base.Traits.Image,
+		Encoder: linearmodel.Encoder{Hash: e.Hash, Layers: []int{e.Layers}, Width: e.Width, Size: [2]int{e.Patch, e.Patch}},
+	})
+	draws.New(draws.SeedKey(0, "audited classifier")).Stream(0, 0, draws.Noise).Normals(m.Weights)
+	return m.Encode()
 }
 
 // randomSegmenter learns from one black image with a stripe of each kind, so that it finds regions in any other.

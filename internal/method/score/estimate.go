@@ -1,6 +1,7 @@
 package score
 
 import (
+	"fmt"
 	"math"
 	"slices"
 
@@ -49,6 +50,27 @@ func estimate(sum []float64, sigma float64, names []string) *section.Score {
 	s := section.NewScore(total[right], total[wrong], math.Sqrt(variance(slices.Repeat([]float64{1}, len(names))...)))
 	s.ByClass = byClass(classes, names, total[right]+total[wrong], variance)
 	return s
+}
+
+// expectedInterval says what a score on so many units will be like. Sampling them usually widens it more than the noise does.
+func expectedInterval(units int, sigma float64, names []string) string {
+	const accuracy = 0.75
+	sum := make([]float64, task.ScoreDim*(1+len(names)))
+	for outcome, share := range (counts{right: accuracy, wrong: 1 - accuracy}) {
+		sum[outcome] = task.ScoreTotalWeight * share * float64(units)
+		for k := range names {
+			sum[task.ScoreDim*(1+k)+outcome] = task.ScoreClassWeight * share * float64(units) / float64(len(names))
+		}
+	}
+	s := estimate(sum, sigma, names)
+	addSampling(s)
+	switch {
+	case s.Balanced():
+		return fmt.Sprintf("expect a 99 %% interval of about %s around a balanced accuracy of %.0f %%, and a wider one if the classes differ in size", s.ByClass.Interval, 100*accuracy)
+	case s.Interval != nil:
+		return fmt.Sprintf("expect a 99 %% interval of about %s around an accuracy of %.0f %%", s.Interval, 100*accuracy)
+	}
+	return "expect the noise to hide the accuracy"
 }
 
 // byClass computes the recalls, their mean and the best constant answer.

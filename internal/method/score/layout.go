@@ -9,8 +9,8 @@ import (
 	"github.com/dploda/dploda/internal/phase/task"
 )
 
-// layout returns the length of the class's counts, and the norm of a unit's whole vector. The counts are followed by the
-// attributes' histograms and by the segmenter's overlaps. Counts and overlaps each have a norm of 1.
+// layout returns the length of the class's counts, and the norm of a unit's whole vector. The counts are followed by those of
+// the private classifier, the attributes' histograms and the segmenter's overlaps. Counts and overlaps each have a norm of 1.
 func layout(r *phase.Run) (classDim int, norm float64) {
 	labelled, annotated := len(r.Attributes) > 0, !r.Regions.Empty()
 	if len(r.Classes) > 1 || !labelled && !annotated {
@@ -21,11 +21,23 @@ func layout(r *phase.Run) (classDim int, norm float64) {
 	} else if labelled {
 		norm = labelsNorm
 	}
-	if annotated {
-		norm = math.Ceil(1000*math.Sqrt(float64(norm*norm)+1)) / 1000
+	for _, another := range []bool{annotated, r.ScoresLinear()} {
+		if another {
+			norm = math.Ceil(1000*math.Sqrt(float64(norm*norm)+1)) / 1000
+		}
 	}
 	return classDim, norm
 }
 
 // extensionDim is the length of what follows the class's counts.
-func extensionDim(r *phase.Run) int { return labelprobe.For(r).Dim() + segmenter.For(r).Dim() }
+func extensionDim(r *phase.Run) int {
+	return linearDim(r) + labelprobe.For(r).Dim() + segmenter.For(r).Dim()
+}
+
+// linearDim is the length of the private classifier's counts.
+func linearDim(r *phase.Run) int {
+	if !r.ScoresLinear() {
+		return 0
+	}
+	return task.ScoreDim * (1 + len(r.Classes))
+}

@@ -81,7 +81,7 @@ func (l *learner) labels() (section.Labels, error) {
 	if err != nil || extension == nil {
 		return nil, err
 	}
-	return probe.Estimate(extension[:probe.Dim()], labelsNorm, sigma), nil
+	return probe.Estimate(extension[linearDim(l.run):][:probe.Dim()], labelsNorm, sigma), nil
 }
 
 // segmentation is nil without a release.
@@ -90,17 +90,21 @@ func (l *learner) segmentation() *section.Segmentation {
 	if extension == nil {
 		return nil
 	}
-	return segmenter.For(l.run).Estimate(extension[labelprobe.For(l.run).Dim():], sigma)
+	return segmenter.For(l.run).Estimate(extension[linearDim(l.run)+labelprobe.For(l.run).Dim():], sigma)
 }
 
 // score is nil without a release, or without a class.
 func (l *learner) score() *section.Score {
-	counts, _, sigma := l.released()
+	counts, extension, sigma := l.released()
 	if len(counts) == 0 {
 		return nil
 	}
 	s := estimate(counts, sigma, l.run.Classes)
 	addSampling(s)
+	if models, _ := l.run.ModelsOf(l.classifier); len(models.Linear) > 0 { // the workers have read them
+		s.Private = estimate(extension[:linearDim(l.run)], sigma, l.run.Classes)
+		addSampling(s.Private)
+	}
 	return s
 }
 

@@ -1,5 +1,5 @@
 // Package score is the phase that releases noisy counts, by class, of the held-out units that the
-// run's classifier gets right and wrong. With several labels, the same release has the histograms of package labelprobe,
+// run's classifier gets right and wrong, and likewise for its private classifier. With several labels, the same release has the histograms of package labelprobe,
 // and with masks or boxes the overlaps of package segmenter.
 package score
 
@@ -27,8 +27,11 @@ func AuditedOn(trainer phase.Method) phase.Method {
 	return phase.Method{New: newPhase, Fixed: inSequenceEpsilon, Unused: unused, Attack: phase.Attack{Name: "score", Design: phase.OneByOne},
 		Audit: func(r *phase.Run, steps int) error { return audited(r, steps, trainer) },
 		Variants: []phase.Method{
-			variant{"score of several labels", 2, attributes.MaxLabels - 1, 0}.of(trainer), variant{"score of labels without a class", 1, attributes.MaxLabels - 1, 0}.of(trainer),
-			variant{"score of regions", 1, 0, 1}.of(trainer), variant{"score of regions and labels", 2, 2, regions.MaxKinds}.of(trainer),
+			variant{name: "score of several labels", classes: 2, labels: attributes.MaxLabels - 1}.of(trainer),
+			variant{name: "score of labels without a class", classes: 1, labels: attributes.MaxLabels - 1}.of(trainer),
+			variant{name: "score of regions", classes: 1, kinds: 1}.of(trainer),
+			variant{name: "score of regions and labels", classes: 2, labels: 2, kinds: regions.MaxKinds}.of(trainer),
+			variant{name: "score of two classifiers", classes: 2, linear: true}.of(trainer),
 		}}
 }
 
@@ -133,14 +136,16 @@ func (p *score) Forecast() (f phase.Forecast) {
 
 func (p *score) classNote() string {
 	const maxNoise = 10 // points of accuracy, above which a count tells little
-	n := p.run.Spec.NominalHeldOut()
-	noise := estimate(make([]float64, p.classDim), budgetOf(p.run).sigma(p.run), p.run.Classes)
-	if p.TestImages {
-		return fmt.Sprintf("the run will measure a classifier's accuracy on the folder's test images; classes with very few test %[2]s (under %.0[1]f) will probably be left out, because noise would swamp them", noise.ByClass.MinUnits(), p.run.Counted())
+	n, sigma := p.run.Spec.NominalHeldOut(), budgetOf(p.run).sigma(p.run)
+	noise := estimate(make([]float64, p.classDim), sigma, p.run.Classes)
+	if p.TestImages { // whose number is private
+		const example = 500
+		return fmt.Sprintf("the run will measure a classifier's accuracy on the folder's test images. If these are %d %s, %s. Classes with very few of them (under %.0f) will probably be left out, because noise would swamp them",
+			example, p.run.Counted(), expectedInterval(example, sigma, p.run.Classes), noise.ByClass.MinUnits())
 	}
 	points := 100 * noise.Noise / float64(n)
-	text := fmt.Sprintf("accuracy will be measured on about %s %s that are held out of training. The privacy noise in that accuracy has a standard deviation of up to %.2g percentage points. Classes with fewer than about %.0f held-out %[2]s, if you have any, will get no recall",
-		terminal.Grouped(n), p.run.Counted(), points, noise.ByClass.MinUnits())
+	text := fmt.Sprintf("accuracy will be measured on about %s %s that are held out of training: %s. Classes with fewer than about %.0f held-out %[2]s, if you have any, will get no recall",
+		terminal.Grouped(n), p.run.Counted(), expectedInterval(n, sigma, p.run.Classes), noise.ByClass.MinUnits())
 	if points > maxNoise {
 		text = "WARNING: " + text + ": raise score.held_out"
 		if !p.Mechanisms[0].Parallel {
@@ -168,6 +173,9 @@ func (p *score) Report(_ context.Context, o *phase.Outcome) (s section.Section, 
 		s.Score.Sites = len(sites.Roster) - len(sites.Without)
 	}
 	s.Score.Chance = 1 / float64(len(p.run.Classes))
+	if own := s.Score.Private; own != nil {
+		own.Sites, own.Chance = s.Score.Sites, s.Score.Chance
+	}
 	return s, nil
 }
 

@@ -7,17 +7,20 @@ import (
 	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/labelprobe"
+	"github.com/dploda/dploda/internal/phase/linearmodel"
 	"github.com/dploda/dploda/internal/phase/segmenter"
 	"github.com/dploda/dploda/internal/phase/task"
 )
 
-// extended adds the histograms of a unit's attributes and the overlaps of its regions to its vector, before that is clipped.
+// extended adds the private classifier's counts, the histograms of a unit's attributes and the overlaps of its regions to its vector, before that is clipped.
 type extended struct {
 	*task.Score
 	run      *phase.Run
 	worker   *phase.Worker
 	classDim int
 
+	linear    task.Predictor
+	answers   map[int]int // of linear, by image; empty between steps
 	probe     *labelprobe.Probe
 	segmenter *segmenter.Segmenter
 	overlaps  map[uint32][]float32 // by image, those of its whole unit; empty between steps
@@ -31,6 +34,9 @@ func (p *score) extend(counts *task.Score, w *phase.Worker) *extended {
 
 func (t *extended) SetParameters(parameters []byte) error {
 	m, err := t.run.ModelsOf(parameters)
+	if err == nil && len(m.Linear) > 0 {
+		t.linear, err = linearmodel.Opener{Encoder: t.run.Encoder}.Open(m.Linear, t.Device, t.Threads)
+	}
 	if err == nil && m.Probe != nil {
 		t.probe, err = labelprobe.For(t.run).Open(m.Probe)
 	}
@@ -45,25 +51,32 @@ func (t *extended) SetParameters(parameters []byte) error {
 
 // Drop implements worker.Dropper.
 func (t *extended) Drop() {
-	t.segmenter = nil
+	t.segmenter, t.linear = nil, nil
 	t.Score.Drop()
 }
 
 // Extend gives each image the overlaps of its unit, whose vector is the mean over its images.
 func (t *extended) Extend(dst []float32, i int) {
+	if t.linear != nil {
+		task.Count(dst[t.classDim:], t.Data.Label(i), t.answers[i])
+	}
 	overlaps := t.overlaps[uint32(i)]
-	histograms := dst[t.classDim : len(dst)-len(overlaps)]
+	histograms := dst[t.classDim+linearDim(t.run) : len(dst)-len(overlaps)]
 	if t.probe != nil {
 		t.probe.Add(histograms, labelsNorm, t.Data.Image(i), t.Data.Label(i), t.worker.Attributes(i))
 	}
 	for j, v := range overlaps {
-		dst[t.classDim+len(histograms)+j] += v
+		dst[len(dst)-len(overlaps)+j] += v
 	}
 }
 
 func (t *extended) Accumulate(ctx context.Context, step uint64, key [32]byte, ids []uint32, sum []int32) error {
 	defer t.forget()
-	if err := t.segment(ctx, ids); err != nil {
+	err := t.segment(ctx, ids)
+	if err == nil && t.linear != nil {
+		t.answers, err = t.Answers(ctx, t.linear, ids)
+	}
+	if err != nil {
 		return err
 	}
 	if t.classDim > 0 {
@@ -101,4 +114,5 @@ func (t *extended) forget() {
 		clear(v)
 	}
 	clear(t.overlaps)
+	clear(t.answers)
 }

@@ -28,6 +28,8 @@ type Score struct {
 	Chance float64 `json:"chance,omitempty"`
 	// ByClass is absent where the score released only totals.
 	ByClass *ScoreByClass `json:"by_class,omitempty"`
+	// Private is the score of the private classifier on the same units, in a run that has one beside its images.
+	Private *Score `json:"private_classifier,omitempty"`
 }
 
 // ScoreByClass is what follows from the noisy counts of each class.
@@ -169,6 +171,20 @@ func (s *Score) Poor() bool {
 		constant = *s.ByClass.MajorityAccuracy
 	}
 	return s.Accuracy != nil && constant > 0 && *s.Accuracy < (1+constant)/2
+}
+
+// Gap returns by how much the private classifier is more accurate, and whether that is beyond chance. The test is one-sided
+// at 5 %, and cautious: it takes the two errors for independent, although both classifiers find the same units hard.
+func (s *Score) Gap() (gap float64, clear bool) {
+	var deviation float64
+	switch p := s.Private; {
+	case p == nil:
+	case p.Balanced() && s.Balanced():
+		gap, deviation = *p.ByClass.BalancedAccuracy-*s.ByClass.BalancedAccuracy, math.Hypot(p.ByClass.Error, s.ByClass.Error)
+	case p.Accuracy != nil && s.Accuracy != nil:
+		gap, deviation = *p.Accuracy-*s.Accuracy, math.Hypot(p.Error, s.Error)
+	}
+	return gap, gap > 1.645*deviation
 }
 
 // The remedies for a score that tells nothing, and for a poor one.

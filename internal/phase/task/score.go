@@ -79,37 +79,51 @@ func (s *Score) Drop() { s.classifier = nil }
 
 // Accumulate implements worker.Task.
 func (s *Score) Accumulate(ctx context.Context, step uint64, key [32]byte, ids []uint32, sum []int32) error {
-	asked := someImages{Dataset: s.Data}
-	for _, id := range ids {
-		images, err := imagesOf(s.Units, id)
-		if err != nil {
-			return err
-		}
-		asked.indices = append(asked.indices, images...)
-	}
-	predicted, err := s.classifier.Predict(ctx, asked)
+	predicted, err := s.Answers(ctx, s.classifier, ids)
 	defer clear(predicted) // leave no un-noised value in memory
 	if err != nil {
 		return err
 	}
-	next := 0
 	return Blocks{Mechanism: s.Mechanism, Units: s.Units, Contribute: func(unit *clip.Vector, i int) {
 		dst := unit.Block(0, unit.Len())
-		class, outcome := s.Data.Label(i), ScoreWrong
-		if predicted[next] == class {
-			outcome = ScoreRight
-		}
-		next++
-		if len(dst) == ScoreDim {
-			dst[outcome]++
-		} else {
-			dst[outcome] += ScoreTotalWeight
-			dst[ScoreDim*(1+class)+outcome] += ScoreClassWeight
-		}
+		Count(dst, s.Data.Label(i), predicted[i])
 		if s.Extension != nil {
 			s.Extension.Extend(dst, i)
 		}
 	}}.Accumulate(ctx, step, key, ids, sum)
+}
+
+// Answers returns a classifier's class for each image of some units, by the image's index.
+func (s *Score) Answers(ctx context.Context, p Predictor, ids []uint32) (map[int]int, error) {
+	asked := someImages{Dataset: s.Data}
+	for _, id := range ids {
+		images, err := imagesOf(s.Units, id)
+		if err != nil {
+			return nil, err
+		}
+		asked.indices = append(asked.indices, images...)
+	}
+	predicted, err := p.Predict(ctx, asked)
+	defer clear(predicted)
+	answers := make(map[int]int, len(predicted))
+	for i, class := range predicted {
+		answers[int(asked.indices[i])] = class
+	}
+	return answers, err
+}
+
+// Count adds the answer for an image of a class to the counts at the start of dst, at a norm of ScoreNorm.
+func Count(dst []float32, class, answer int) {
+	outcome := ScoreWrong
+	if answer == class {
+		outcome = ScoreRight
+	}
+	if len(dst) == ScoreDim {
+		dst[outcome]++
+	} else {
+		dst[outcome] += ScoreTotalWeight
+		dst[ScoreDim*(1+class)+outcome] += ScoreClassWeight
+	}
 }
 
 // someImages are the images of a data set that have the given indices.

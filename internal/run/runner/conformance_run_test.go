@@ -21,6 +21,7 @@ import (
 	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/data/images"
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/nn/vit/vittest"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/internal/system/watch"
@@ -42,6 +43,9 @@ finetune: {batch: 1, steps: 2}
 workers: {count: 1, threads: 1}
 `...), nil)
 		must(t, err)
+		if spec.Encoder() != "" {
+			spec.EncoderFolder = vittest.Write(t, 1)
+		}
 		if spec.Finetune.Batch = spec.Nominal(); spec.HasBase() {
 			spec.Base, spec.Sample.Images, spec.Sample.Steps = base, 30, 1
 			spec.Evaluate.Epochs, spec.Evaluate.Baselines = 1, false
@@ -228,6 +232,7 @@ func resumeAfterKills(t *testing.T, spec *config.RunSpec, o RunOptions, in []pla
 		must(t, err)
 		files := filesUnder(t, filepath.Join(o.Out, "share"))
 		delete(files, results.PageFile)
+		delete(files, "SHA256SUMS") // it has the hashes of the reports, with their times
 		report.History, report.Seconds, report.ImagesPerSecond, report.SamplesPerSec = nil, nil, 0, 0
 		files["report.json"], err = report.JSON()
 		must(t, errors.Join(err, os.RemoveAll(o.Out)))

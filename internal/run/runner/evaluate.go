@@ -7,8 +7,10 @@ import (
 	"github.com/dploda/dploda/internal/nn/classifier"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/labelprobe"
+	"github.com/dploda/dploda/internal/phase/linearmodel"
 	"github.com/dploda/dploda/internal/phase/segmenter"
 	"github.com/dploda/dploda/internal/run/evaluate"
+	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
@@ -116,6 +118,9 @@ func scoredModels(w workspace) (_ []byte, err error) {
 		Segmenter:  read(!w.Regions.Empty(), segmenter.File),
 		Probe:      read(len(w.Attributes) > 0, labelprobe.File),
 		Classifier: read(w.ScoresClassifier(), results.ClassifierFile),
+	}
+	if w.ScoresLinear() {
+		m.Linear = append([]byte{}, read(disk.Exists(w.folder.Share(linearmodel.File)), linearmodel.File)...)
 	}
 	return m.Parameters(), err
 }

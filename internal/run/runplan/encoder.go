@@ -27,7 +27,7 @@ func loadEncoder(spec *config.RunSpec) (*vit.Model, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encoder %s: %w", spec.Encoder(), err)
 	}
-	m.Int8 = spec.Guide != nil && spec.Guide.FastEncoding
+	m.Int8 = spec.Guide != nil && spec.Guide.FastEncoding || spec.Direct.IsLinear()
 	return m, nil
 }
 

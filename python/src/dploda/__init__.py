@@ -1,6 +1,7 @@
 """Synthetic images under differential privacy: a wrapper around the dploda program."""
 
 from dploda import program
+from dploda.classifier import Classifier, Predictions
 from dploda.cluster import Cluster
 from dploda.monai_base import save_monai_base
 from dploda.program import Error, Interrupted, command
@@ -12,8 +13,8 @@ from dploda.sweeps import compare
 from dploda.synthesizer import Synthesizer
 
 __all__ = [
-    "Agreement", "Budget", "Cluster", "Dataset", "DiceScore", "Error", "Interrupted", "LabelScore", "Plan", "Preview", "Samples", "Score", "Share",
-    "Site", "Synthesizer", "command", "compare", "run", "save_monai_base",
+    "Agreement", "Budget", "Classifier", "Cluster", "Dataset", "DiceScore", "Error", "Interrupted", "LabelScore", "Plan", "Predictions", "Preview",
+    "Samples", "Score", "Share", "Site", "Synthesizer", "command", "compare", "run", "save_monai_base",
 ]
 
 __version__: str

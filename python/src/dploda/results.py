@@ -133,6 +133,7 @@ class Score:
     labels: dict[str, LabelScore] = field(default_factory=dict)  # of a run with several; without a class it has no accuracy
     segmentation: DiceScore | None = None  # of a run with masks or boxes
     interval: tuple[float, float] | None = None  # of accuracy, at 99 %, for the noise and the size of the test set
+    private_classifier: Score | None = None  # on the same images, in a run that has one beside its synthetic images
 
     @classmethod
     def from_report(cls, report: dict[str, Any]) -> Score | None:
@@ -145,4 +146,5 @@ class Score:
         by_class = score.get("by_class", {})
         return cls(score.get("accuracy"), score.get("error"), by_class.get("balanced_accuracy"), by_class.get("majority_accuracy"),
                    {c["name"]: c.get("recall") for c in by_class.get("classes", [])}, labels, dice,
-                   tuple(score["interval"]) if "interval" in score else None)
+                   tuple(score["interval"]) if "interval" in score else None,
+                   cls.from_report({"score": score["private_classifier"]}) if "private_classifier" in score else None)

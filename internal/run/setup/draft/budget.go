@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/method/linear"
 	"github.com/dploda/dploda/internal/phase"
 )
 
@@ -11,7 +12,7 @@ import (
 // Source: the rows "no adapters" of tools/suite.py.
 const adapterShare = 0.015
 
-// divideBudget sets the shares of mixture and guide. Where classes are small, noise in the guide's means is most of the loss.
+// divideBudget sets the shares of mixture, guide and private classifier. Where classes are small, noise in the guide's means is most of the loss.
 // As they grow, that noise stops mattering long before the mixture's does, whose components have far fewer units.
 func divideBudget(r *phase.Run) error {
 	const (
@@ -43,7 +44,10 @@ func divideBudget(r *phase.Run) error {
 		s.Regions.Share, share = config.DefaultRegions().Share, max(share, leastWithRegions)
 		s.Mixture.Share, s.Guide.Share = (1-s.Regions.Share)*share, (1-s.Regions.Share)*(1-share)
 	}
-	scaleShares(s, 1-adapterShare)
+	if encoder {
+		s.Guide.LinearShare = linear.TunedShare(r, whole)
+	}
+	scaleShares(s, 1-adapterShare-s.Guide.LinearShare)
 	return nil
 }
 

@@ -3,8 +3,11 @@ package draft
 import (
 	"errors"
 
+	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/method/linear"
+	"github.com/dploda/dploda/internal/phase"
 )
 
 // methodDirect trains a classifier on the private images, and draws none.
@@ -12,10 +15,19 @@ const methodDirect = "direct"
 
 // checkDirect refuses the options that are about synthetic images.
 func (o Options) checkDirect() error {
-	if o.Method == methodDirect && (o.Base != "" || o.Encoder != "" || o.Hours > 0 || o.Gradients > 0 || o.Proposal) {
-		return errors.New("--method direct trains a classifier at one site, and takes none of --base, --encoder, --hours and --gradients")
+	if o.Method == methodDirect && (o.Base != "" || o.Hours > 0 || o.Gradients > 0 || o.Proposal) {
+		return errors.New("--method direct trains a classifier at one site, and takes none of --base, --hours and --gradients")
 	}
 	return nil
+}
+
+// makeDirectLinear replaces the classifier of textures by one of the encoder's features.
+func (d *draft) makeDirectLinear() {
+	s := &d.settings
+	s.Direct = &config.Direct{Kind: config.DirectLinear, Image: s.Direct.Image, Encoder: d.encoder.name}
+	s.Finetune.Batch, s.Finetune.Steps, s.EncoderFolder = min(phase.UsualBatch, s.Nominal()), linear.DirectSteps, d.encoder.folder
+	d.tuned = s.Clone()
+	d.notes = append(d.notes, problem.UsesEncoder.Errorf("the classifier uses DINOv2 (%s), which must not have been trained on your images", d.encoder.description))
 }
 
 // chooseDirect sets the guide's classifier, at the shape that synthetic images would have. The values are those of the

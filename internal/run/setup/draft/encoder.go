@@ -40,9 +40,9 @@ func (d *draft) minEncoderSteps() int {
 	return 12
 }
 
-// encodable reports whether the hub's encoder would improve the run's images, and the owner has not declined it.
+// encodable reports whether the hub's encoder would improve the run's images or its direct classifier, and the owner has not declined it.
 func (d *draft) encodable() bool {
-	return d.Hub != nil && d.settings.Guide != nil && !d.NoEncoder && d.longerSide() >= d.minEncodedSide()
+	return d.Hub != nil && (d.settings.Guide != nil || d.settings.Direct != nil) && !d.NoEncoder && d.longerSide() >= d.minEncodedSide()
 }
 
 // encoderHint names the flag for the encoder where --gradients has taken its place.
@@ -55,10 +55,10 @@ func (d *draft) encoderHint() string {
 
 // useNamedEncoder takes Options.Encoder.
 func (d *draft) useNamedEncoder() error {
-	if d.settings.Guide == nil {
-		return terminal.Usage(terminal.Public(errors.New("--encoder needs the default --method, a base that draws pixels, and at most 500 classes")))
+	if d.settings.Guide == nil && d.settings.Direct == nil {
+		return terminal.Usage(terminal.Public(errors.New("--encoder needs --method default or direct, a base that draws pixels, and at most 500 classes")))
 	}
-	if d.longerSide() < d.minEncodedSide() {
+	if d.longerSide() < d.minEncodedSide() && d.settings.Direct == nil {
 		d.notes = append(d.notes, problem.TooSmall.Errorf("the encoder draws no objects in such images of less than %d pixels: a larger --size makes better use of it", d.minEncodedSide()))
 	}
 	name, err := fromConfig(d.Encoder, d.Beside)
@@ -76,7 +76,7 @@ func (d *draft) downloadEncoder() error {
 	if err != nil {
 		return terminal.Public(fmt.Errorf("these images need the pre-trained encoder, which is not on this machine: "+
 			"name its folder with --encoder FOLDER (in Python, encoder=FOLDER), "+
-			"or accept poorer images with --encoder none. %w", err))
+			"or accept poorer results with --encoder none. %w", err))
 	}
 	d.encoder = encoder{vit.Default, folder, "facebook/dinov2-small, 88 MB, downloaded"}
 	return nil
@@ -102,6 +102,10 @@ func withEncoder(r *phase.Run, encoder string) error {
 
 // addEncoder puts the draft's encoder into its guide, for an allocation.
 func (d *draft) addEncoder(ctx context.Context, a allocation) error {
+	if d.settings.Direct != nil {
+		d.makeDirectLinear()
+		return nil
+	}
 	d.settings.EncoderFolder = d.encoder.folder
 	if err := withEncoder(d.run(), d.encoder.name); err != nil {
 		return err

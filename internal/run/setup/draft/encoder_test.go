@@ -39,12 +39,14 @@ func TestWhichDraftsGetTheEncoder(t *testing.T) {
 		{Options{Size: 24, Channels: "rgb"}, folder, "", "24x24", 0, false},
 		{Options{}, folder, "", "32x32", 0, false},
 		{Options{Size: 48}, folder, vit.Default, "88 MB", 1, false},
-		{Options{Size: 48}, "", "", "--encoder FOLDER (in Python, encoder=FOLDER), or accept poorer images with --encoder none", 1, true},
+		{Options{Size: 48}, "", "", "--encoder FOLDER (in Python, encoder=FOLDER), or accept poorer results with --encoder none", 1, true},
 		{Options{Size: 48, NoEncoder: true}, folder, "", "", 0, false},
 		{Options{Size: 48, Proposal: true}, "", "", "--encoder none", 1, true},
 		{Options{Size: 48, Proposal: true, Guest: true}, "", "", "", 0, false},
 		{Options{Size: 48, Hours: 9000}, folder, vit.Default, "the 40,000 synthetic images is optimised with it for 48 steps", 1, false},
 		{Options{Encoder: folder}, "", folder, "2,000 synthetic images", 0, false},
+		{Options{Size: 48, Method: methodDirect}, folder, vit.Default, "the classifier uses DINOv2", 1, false},
+		{Options{Size: 48, Method: methodDirect, NoEncoder: true}, folder, "", "", 0, false},
 		{Options{Hours: 1e-6, Encoder: folder}, "", "", "too short for the encoder", 0, true},
 	} {
 		o, hub := c.Options, &encoderHub{folder: c.onHub}

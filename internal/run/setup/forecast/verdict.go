@@ -77,19 +77,23 @@ const unknowable = ". The synthetic images may still lack small details, such as
 // Source: the accuracy against units of tools/suite.py.
 const minSignal, goodSignal = 50, 200
 
-// judgeClasses applies where a phase before DP-SGD gives the images their classes. DP-SGD then only refines
-// them, and gains even under much noise.
+// judgeClasses applies to a direct linear classifier, and where a phase before DP-SGD gives the images their classes.
+// DP-SGD then only refines them, and gains even under much noise.
 func judgeClasses(r *runplan.Plan, signal float64) (verdict, advice string) {
 	epsilon, nominal := r.Spec.Privacy.Epsilon, r.Spec.Nominal()
 	needed := func(least float64) string { return r.Units(roundUp(float64(nominal) * least / signal)) }
+	weak, caveat := "expect coarse images, from which a classifier learns less", unknowable
+	if r.Generative == nil {
+		weak, caveat = "the noise will cost accuracy", ""
+	}
 	switch signalVerdict(signal) {
 	case Noisy:
 		return Noisy, fmt.Sprintf("%s are too few for ε %g: the noise will hide most of what tells their classes apart; you need about %s, fewer classes, or a larger ε",
 			r.Units(nominal), epsilon, needed(minSignal))
 	case Weak:
-		return Weak, fmt.Sprintf("expect coarse images, from which a classifier learns less: at ε %g you need about %s for the noise to be small", epsilon, needed(goodSignal))
+		return Weak, fmt.Sprintf("%s: at ε %g you need about %s for the noise to be small", weak, epsilon, needed(goodSignal))
 	}
-	return Good, "expect little privacy noise, though smaller classes get more" + unknowable
+	return Good, "expect little privacy noise, though smaller classes get more" + caveat
 }
 
 // JudgeClass is the verdict on a class of so many units. It is empty where no phase forecasts by class, and in a joint run.
@@ -102,7 +106,7 @@ func JudgeClass(r *runplan.Plan, units float64) (verdict, advice string) {
 	case Noisy:
 		return Noisy, fmt.Sprintf("the noise will hide most of what sets this class apart; a class needs about %s, so merge this class with another, or take a larger ε", r.Units(roundUp(minSignal/perUnit)))
 	case Weak:
-		return Weak, fmt.Sprintf("expect coarse images of this class; a class needs about %s for the noise to be small", r.Units(roundUp(goodSignal/perUnit)))
+		return Weak, fmt.Sprintf("expect poorer results for this class; a class needs about %s for the noise to be small", r.Units(roundUp(goodSignal/perUnit)))
 	}
 	return Good, "every class has enough data for this ε"
 }
@@ -127,7 +131,7 @@ func roundUp(x float64) int {
 const MinPerClass = 100
 
 // ConsiderDirect is for whoever is about to make images.
-const ConsiderDirect = "If a classifier is all you need, 'dploda init --method direct' trains one without making images, in a fraction of the time (docs/evaluation.md#the-direct-classifier). In our benchmark on public images of blood cells, such a classifier reached 97.3 % at ε 10."
+const ConsiderDirect = "If a classifier is all you need, 'dploda init --method direct' trains one without making images, in a fraction of the time (docs/evaluation.md#the-direct-classifier)."
 
 // classSignal returns the ClassSignal of the phase that decides what the images show, or 0 if DP-SGD decides that.
 func classSignal(r *runplan.Plan) (signal float64) {

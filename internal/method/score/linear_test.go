@@ -1,0 +1,73 @@
+package score
+
+import (
+	"math"
+	"strings"
+	"testing"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/nn/vit"
+	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/phase/linearmodel"
+	"github.com/dploda/dploda/internal/phase/section"
+)
+
+// The private classifier's counts lie between the other's and the labels' histograms, and the whole vector must not be clipped.
+func TestWithoutNoiseBothClassifiersGetTheirExactAccuracy(t *testing.T) {
+	const n = 60
+	r := runOf(n, 3, 6, 10)
+	r.Spec.Score, r.Spec.Guide, r.Encoder = config.DefaultScore(), &config.Guide{LinearShare: 0.1}, vit.Random(1)
+	r.Opener = linearmodel.Opener{Encoder: r.Encoder}
+	images, row := findings(t, r, n, false)
+	models, err := randomModels(r)
+	must(t, err)
+	constant, err := linearmodel.Decode(models.Linear)
+	must(t, err)
+	constant.Bias[2] = 1e6
+	models.Classifier, err = constant.Encode()
+	must(t, err)
+
+	p, err := newPhase(r)
+	must(t, err)
+	m := p.About().Mechanisms[0]
+	m, err = plan.New(plan.Spec{Phase: m.Phase, SampleRate: 1, Nominal: n, NoiseMultiplier: 1e-4, ClipNorm: m.ClipNorm, Dim: m.Dim, Steps: 1})
+	must(t, err)
+	task, err := p.Task(m, &phase.Worker{Data: images, Units: dataset.EachImage(n), Device: cpu.New(), Threads: 2, Attributes: row})
+	must(t, err)
+	l, err := p.Learner(m, &phase.Coordinator{Classifier: models.Parameters()})
+	must(t, err)
+	ids, sum := make([]uint32, n), make([]int32, m.Dim+1)
+	for i := range ids {
+		ids[i] = uint32(i)
+	}
+	must(t, task.SetParameters(l.Parameters()))
+	must(t, task.Accumulate(t.Context(), 0, [32]byte{}, ids, sum))
+	must(t, l.Apply(0, sum[:m.Dim]))
+
+	private, err := r.Opener.Open(models.Linear, cpu.New(), 1)
+	must(t, err)
+	predicted, err := private.Predict(t.Context(), images)
+	must(t, err)
+	s := l.(*learner).score()
+	for k, exact := range section.NewScores(images, predicted, r.Classes).Classes {
+		if got := s.Private.ByClass.Classes[k]; math.Abs(*got.Recall-*exact.Recall) > 1e-3 || math.Abs(got.Units-float64(exact.Images)) > 0.01 {
+			t.Errorf("class %d has a recall of %v on %v units, not of %v on %d", k, *got.Recall, got.Units, *exact.Recall, exact.Images)
+		}
+	}
+	if other, own := *s.ByClass.Classes[2].Recall, *s.Private.ByClass.Classes[2].Recall; other < 0.999 || own > 0.999 {
+		t.Errorf("the last class, which only the constant classifier always answers, has the recalls %v and %v", other, own)
+	}
+}
+
+// 120 units at 75 % have a standard error of 4 points by sampling alone, however little noise there is.
+func TestThePlannedIntervalCountsTheSampling(t *testing.T) {
+	names := []string{"a", "b", "c", "d"}
+	for sigma, want := range map[float64]string{0.01: "63 to 84 %", 1000: "noise to hide"} {
+		if said := expectedInterval(120, sigma, names); !strings.Contains(said, want) {
+			t.Errorf("want %q in: %s", want, said)
+		}
+	}
+}
