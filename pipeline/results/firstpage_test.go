@@ -20,6 +20,7 @@ func fullestReport(t *testing.T) (*Report, *privacy.Statement) {
 	long := func(n int) string { return strings.Repeat("Wide Words ", n)[:n] }
 	r.Name, r.EndedShort, r.Gallery = long(64), []ShortPhase{{"finetune", 1, 2}}, NewGallery(noiseOf(t, 36, 8, hostile), 36)
 	r.Score.ByClass.BalancedAccuracy, r.Score.ByClass.Interval, r.Score.ByClass.Measured = new(0.6), &section.Interval{0.501, 0.689}, 2
+	r.Score.Private = new(*r.Score)
 	r.Segmentation.Fixed, r.Labels[3].AUC = r.Segmentation.Dice, &AUC{Value: 0.9, Error: 0.1}
 	s.Unit, s.UnitRule, s.RunID, s.EarlierAdapters = "group", long(999), strings.Repeat("0", 32), []string{"x"}
 	s.Membership, s.Checks = privacy.Membership{{FalsePositiveRate: 0.01, TruePositiveRate: 0.251}}, new(privacy.Checks)

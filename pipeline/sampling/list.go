@@ -21,7 +21,10 @@ func listStaged(folder, staging string) (sums.List, error) {
 	if err := list.Add(folder, results.StatementFile, results.StatementTextFile); err != nil {
 		return nil, err
 	}
-	earlier, _ := sums.Read(folder) // a new folder has none
+	earlier, err := sums.Read(folder)
+	if err != nil && disk.Exists(folder, sums.File) {
+		return nil, disk.InTheWay(filepath.Join(folder, sums.File))
+	}
 	maps.Copy(list, earlier)
 	return list, list.AddAll(staging)
 }
