@@ -74,7 +74,7 @@ class Classifier:
                 converted = self._converted(images)
                 if any(len(column) != len(converted) for column in columns.values()):
                     raise ValueError("there must be one label for each image")
-                staging.write_files(converted, staging.unused("image", columns), columns, Path(folder), "")
+                staging.write_files(converted, staging.unused("image", columns), columns, Path(folder), within="", prefix="")
             self._command(*flags({"adapt": folder, "save": save}))
         return Classifier(save, self._encoder_folder)
 
