@@ -208,6 +208,9 @@ func (d *draft) problems() (all problem.Notes) {
 		}
 		all = append(all, p)
 	}
+	for _, note := range d.base.Notes {
+		all = append(all, problem.Aside.New(note))
+	}
 	if d.rehearses() {
 		all = append(all, problem.Aside.Errorf("this is a rehearsal: the %s are repeated, and get the adapters and the noise of %s", terminal.Count(len(d.units), d.unitName()), terminal.Grouped(d.nominal)))
 	} else if n := cmp.Or(d.cohort.Units, len(d.units)); 2*n < d.nominal || n > 2*d.nominal {

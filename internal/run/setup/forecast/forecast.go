@@ -98,7 +98,7 @@ func New(ctx context.Context, spec *config.RunSpec, o Options) (*Forecast, error
 	f := &Forecast{
 		Name: spec.Name, Base: r.Base.Source, Direct: r.Generative == nil, Trained: r.Dim(), Delta: spec.Privacy.Delta, Adjacency: spec.Privacy.Adjacency, Unit: r.LedgerUnit().String(),
 		Nominal: spec.Nominal(), Batch: spec.Finetune.Batch, Copies: spec.Finetune.Copies,
-		Phases: map[string]any{}, Work: WorkloadOf(r), Notes: append([]string{}, r.Notes()...), classes: len(r.Classes),
+		Phases: map[string]any{}, Work: WorkloadOf(r), Notes: append(append([]string{}, r.Notes()...), r.Base.Notes...), classes: len(r.Classes),
 	}
 	for _, p := range r.Phases {
 		own := p.Forecast()
