@@ -109,7 +109,7 @@ func (m *Meter) epsilon(c composition) float64 {
 	var worst float64
 	for _, d := range m.directions {
 		epsilon := m.along(d, c)
-		if d == adding && math.IsInf(epsilon, 1) {
+		if d == adding && math.IsInf(epsilon, 1) && m.delta >= LeastDelta { // below it, rounding may be the cause
 			epsilon = c.addingBound(m.delta)
 		}
 		worst = math.Max(worst, epsilon)
