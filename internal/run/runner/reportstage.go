@@ -123,7 +123,11 @@ func writeCard(w workspace, m *model, rep *results.Report) error {
 
 // addHistory says how long the run took, on how many workers, and what it survived.
 func addHistory(w workspace, workers *workerPool, run ledger.RunView, rep *results.Report) (err error) {
-	h := &results.History{ChargesLost: run.BeyondSteps(), Restores: len(run.Restores), WorkersLost: workers.lost()}
+	restores := map[ledger.Incarnation]bool{} // one restore has an entry for each phase
+	for _, r := range run.Restores {
+		restores[r.Incarnation] = true
+	}
+	h := &results.History{ChargesLost: run.BeyondSteps(), Restores: len(restores), WorkersLost: workers.lost()}
 	if t := w.timings; !t.Began.IsZero() {
 		h.Took = time.Since(t.Began).Round(time.Second)
 		h.Elections = int(max(workers.scheduler.term(), t.Term) - t.Term)
