@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -123,6 +124,9 @@ func TestInitsRunIsRestored(t *testing.T) {
 	if code := piped.wait(); code != exitStopped {
 		t.Fatalf("without a reader the exit code is %d", code)
 	}
+	hangUps := make(chan os.Signal, 1)
+	signal.Notify(hangUps, syscall.SIGHUP) // or, under nohup, the program would inherit that the signal is ignored
+	defer signal.Stop(hangUps)
 	p := start(t, command...)
 	p.until(func() bool { return strings.Contains(p.stderr.String(), "\nfinetune") })
 	p.cmd.Process.Signal(syscall.SIGHUP)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"strconv"
@@ -15,6 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cuda"
 	"github.com/dploda/dploda/internal/device/cuda/driver"
+	"github.com/dploda/dploda/internal/nn/draws"
 )
 
 // This file is the half of tools/tunekernel.py that plans and launches, so that a kernel is tuned as it will run.
@@ -142,11 +142,11 @@ func (s *testbed) tuned() (*driver.Table, *[]string, error) {
 
 // runOp gives all lanes one random example, since a GPU is faster on zeros. It returns the last lane's result and gradients.
 func runOp(dev device.Device, l *device.OpList) (s device.Stream, results [][]float32, err error) {
-	random := rand.New(rand.NewPCG(1, 1))
+	random := draws.New(draws.SeedKey(1, "op")).Stream(0, 0, draws.Noise)
 	normal := func(n int, deviation float64) []float32 {
 		v := make([]float32, n)
 		for i := range v {
-			v[i] = float32(deviation * random.NormFloat64())
+			v[i] = float32(deviation * random.Normal())
 		}
 		return v
 	}

@@ -140,7 +140,7 @@ func TestLatentConfigsAreRefusedBeforeAnyTraining(t *testing.T) {
 		"autoencoder.crop is 32":     {"crop: 16", "crop: 32"},
 		"latents of 2x8x8 cannot be": {"unshuffle: 2", "unshuffle: 3"},
 		"autoencoder.from: ":         {tinyAutoencoder, "autoencoder: {from: nowhere}"},
-		"takes images of 3 channels": {tinyAutoencoder, "autoencoder: {from: ../../../model/autoencoder/testdata/kl}"},
+		"but the images become 2x2":  {tinyAutoencoder, "autoencoder: {from: ../../../model/autoencoder/testdata/kl}"},
 	} {
 		out := t.TempDir()
 		if err := Run(t.Context(), latentSpec(t, changes...), Options{Out: out}, watch.Quiet{}); err == nil || !strings.Contains(err.Error(), want) || disk.Exists(out, pretrained.AutoencoderFolder) {

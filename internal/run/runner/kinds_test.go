@@ -43,7 +43,7 @@ func TestWhatARunIsComputedOn(t *testing.T) {
 		"alone, named":                {named: []string{own}, want: own},
 		"alone, named long ago":       {named: []string{"cpu-f32-1"}, want: own},
 		"alone, an earlier one named": {named: []string{"cpu-f32-2"}, want: own},
-		"alone, bfloat16 named":       {named: []string{"cpu-bf16-1"}, wrong: "choose another --device"},
+		"alone, bfloat16 named":       {named: []string{"cpu-bf16-1"}, want: own},
 		"alone, begun earlier":        {began: []string{"cpu-f32-2"}, want: own},
 		"alone, on from bfloat16":     {began: []string{"cpu-bf16-1"}, want: own},
 		"alone, another one named":    {named: []string{gpu}, wrong: "choose another --device, or submit the run to a cluster"},

@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/internal/inputs/config"
-	"github.com/dploda/dploda/internal/method/linear"
 	"github.com/dploda/dploda/internal/phase"
 )
 
@@ -45,7 +44,7 @@ func divideBudget(r *phase.Run) error {
 		s.Mixture.Share, s.Guide.Share = (1-s.Regions.Share)*share, (1-s.Regions.Share)*(1-share)
 	}
 	if encoder {
-		s.Guide.LinearShare = linear.TunedShare(r, whole)
+		s.Guide.LinearShare = linearShare(r, whole)
 	}
 	scaleShares(s, 1-adapterShare-s.Guide.LinearShare)
 	return nil

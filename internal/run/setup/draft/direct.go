@@ -6,7 +6,6 @@ import (
 	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs/config"
-	"github.com/dploda/dploda/internal/method/linear"
 	"github.com/dploda/dploda/internal/phase"
 )
 
@@ -25,7 +24,7 @@ func (o Options) checkDirect() error {
 func (d *draft) makeDirectLinear() {
 	s := &d.settings
 	s.Direct = &config.Direct{Kind: config.DirectLinear, Image: s.Direct.Image, Encoder: d.encoder.name}
-	s.Finetune.Batch, s.Finetune.Steps, s.EncoderFolder = min(phase.UsualBatch, s.Nominal()), linear.DirectSteps, d.encoder.folder
+	s.Finetune.Batch, s.Finetune.Steps, s.EncoderFolder = min(phase.UsualBatch, s.Nominal()), linearSteps, d.encoder.folder
 	d.tuned = s.Clone()
 	d.notes = append(d.notes, problem.UsesEncoder.Errorf("the classifier uses DINOv2 (%s), which must not have been trained on your images", d.encoder.description))
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/method/guide"
+	"github.com/dploda/dploda/internal/method/linear"
 	"github.com/dploda/dploda/internal/method/mixture"
 	"github.com/dploda/dploda/internal/method/mixture/latent"
 	"github.com/dploda/dploda/internal/method/score"
@@ -144,3 +145,9 @@ func fitLearningRate(f *config.Finetune, noiseMultiplier float64) {
 func setLearningRate(f *config.Finetune, rate float64) {
 	f.LearningRate, f.FinalLearningRate = rate, math.Round(rate*1e6)/1e7
 }
+
+// linearSteps are those of a private classifier that has the whole budget.
+const linearSteps = linear.DirectSteps
+
+// linearShare is the part of the budget that the private classifier gets beside the images.
+var linearShare = linear.TunedShare
