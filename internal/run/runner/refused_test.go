@@ -44,11 +44,18 @@ func TestARefusedRunLeavesItsFolder(t *testing.T) {
 	}
 }
 
-// inUse holds a site's state folder, as another run does, from when the images are drawn.
+// inUse holds a site's state folder, as another run does, from when the images are drawn until the run says that it waits.
 type inUse struct {
 	watch.Quiet
 	t     *testing.T
 	state string
+	lock  *os.File
+}
+
+func (o *inUse) Note(text string) {
+	if strings.HasPrefix(text, "waiting until another process frees the ledger") {
+		must(o.t, o.lock.Close())
+	}
 }
 
 func (o *inUse) Stage(name string) {
@@ -57,7 +64,7 @@ func (o *inUse) Stage(name string) {
 	}
 	f, err := os.Open(filepath.Join(o.state, "lock"))
 	must(o.t, err)
-	o.t.Cleanup(func() { f.Close() })
+	o.lock = f
 	must(o.t, syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB))
 }
 
@@ -128,8 +135,8 @@ func TestOverlookedScheduler(t *testing.T) {
 	}
 }
 
-// The next run may begin its private steps while this one draws its images. It made this one's
-// report fail.
+// The next run may begin its private steps while this one draws its images. This one then waits
+// for the ledger, to record its files.
 func TestTheNextRunHasTheStateFolder(t *testing.T) {
 	t.Parallel()
 	state, data := t.TempDir(), t.TempDir()
@@ -137,8 +144,12 @@ func TestTheNextRunHasTheStateFolder(t *testing.T) {
 	_, err := statedir.RegisterDomain(state, statedir.DomainSpec{Name: "tiny", Epsilon: 9, Delta: 1e-5, Unit: "image", Adjacency: "add-remove"})
 	must(t, err)
 	opts := RunOptions{Out: filepath.Join(t.TempDir(), "run"), Data: data, State: state}
-	if _, err = Run(t.Context(), tinySpec(t), opts, &inUse{t: t, state: state}); err != nil {
+	next := &inUse{t: t, state: state}
+	if _, err = Run(t.Context(), tinySpec(t), opts, next); err != nil {
 		t.Error(err)
+	}
+	if next.lock.Close() == nil {
+		t.Error("the run has ended without the ledger")
 	}
 }
 
