@@ -14,7 +14,8 @@ import (
 // plotPrefix begins the names of the plots' files.
 const plotPrefix = "accuracy-by-"
 
-var plotFile = regexp.MustCompile(`^` + plotPrefix + `((epsilon-at-share|size-at-epsilon)-[\d.]+(e[-+]\d+)?|[a-z_]+(\.\w+)*)\.(png|svg)$`)
+// plotFile matches only names that a user is unlikely to choose, since stale plots are deleted.
+var plotFile = regexp.MustCompile(`^` + plotPrefix + `((epsilon-at-share|size-at-epsilon)-[\d.]+(e[-+]\d+)?|[\w.]+\.sweep)\.(png|svg)$`)
 
 // figure is accuracy over one axis of the grid, at one value of the other.
 type figure struct {
@@ -61,7 +62,7 @@ func (r *Results) figures() (all []figure) {
 		if slices.Contains(budgetKeys[:2], key) || slices.ContainsFunc(r.Rows, func(r Row) bool { return !(x(r) > 0) }) {
 			continue // the axis is logarithmic
 		}
-		add(figure{Name: plotPrefix + key, Title: r.Name, Axis: key, x: x, line: func(row Row) string {
+		add(figure{Name: plotPrefix + key + ".sweep", Title: r.Name, Axis: key, x: x, line: func(row Row) string {
 			others := []string{fmt.Sprintf("ε = %g", row.Epsilon)}
 			for _, other := range r.Swept {
 				if other != key && other != budgetKeys[0] {

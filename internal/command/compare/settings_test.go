@@ -79,7 +79,7 @@ func TestASweepGrowsByAKey(t *testing.T) {
 		g, err := New(t.Context(), spec, out, offline)
 		must(t, err)
 		_, err = b.run(t, g)
-		if must(t, err); len(b.ran) != 2 || !disk.Exists(out, shareFolder, "accuracy-by-adapter.rank.svg") {
+		if must(t, err); len(b.ran) != 2 || !disk.Exists(out, shareFolder, "accuracy-by-adapter.rank.sweep.svg") {
 			t.Fatalf("%d runs, or no plot", len(b.ran))
 		}
 		if got := b.ran[0].Data.Transform; i == 1 && (!slices.Equal(got.Size(), []int{16, 12}) || got.Channels != "rgb") {
