@@ -103,7 +103,6 @@ nav:
       - results/paper.md
       - results/regions.md
       - results/sites.md
-      - performance.md
       - results/speed.md
       - results/cluster.md
   - Internals:

@@ -67,7 +67,7 @@ def accuracies(cell: Cell, x: torch.Tensor, y: torch.Tensor, data: pathlib.Path,
 
 
 def direct(program: str, cell: Cell, data: pathlib.Path, names: list[str], folder: pathlib.Path) -> dict[str, Any]:
-    """The guide has the settings of docs/evaluation.md#the-direct-classifier, and the CNN those of examples/compare-mnist.yaml."""
+    """The guide has the settings of `init --method direct --encoder none`, and the CNN those of examples/compare-mnist.yaml."""
     units = len(list(data.glob("train/*/*")))
     rate = 0.01 * math.sqrt(min(units * cell.epsilon / 60_000, 1))
     cnn = {"batch": 1024, "steps": 700, "learning_rate": rate, "final_learning_rate": rate / 10, "ema": 0.9857, "loss_bound": 3}

@@ -20,7 +20,6 @@ import (
 // outputs are the files that are written, from the repository's root, and what makes each.
 var outputs = map[string]func(root fs.FS, name string) ([]byte, error){
 	"README.md":                             fill,
-	"docs/evaluation.md":                    fill,
 	"docs/results/regions.md":               fill,
 	"docs/results/sites.md":                 fill,
 	"docs/results/README.md":                fill,

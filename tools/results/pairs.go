@@ -14,7 +14,7 @@ var pairsTable = regexp.MustCompile(`<!-- pairs: ([\w -]+) -->\n\n(?:\|.*\n)*`)
 func fillPairs(root fs.FS, text []byte) (_ []byte, failed error) {
 	return pairsTable.ReplaceAllFunc(text, func(old []byte) []byte {
 		names := string(pairsTable.FindSubmatch(old)[1])
-		out := fmt.Appendf(nil, "<!-- pairs: %s -->\n\n| set | units | figure | synthetic | real | share |\n|---|---|---|---|---|---|\n", names)
+		out := fmt.Appendf(nil, "<!-- pairs: %s -->\n\n| set | units | figure | synthetic | real | ratio |\n|---|---|---|---|---|---|\n", names)
 		for name := range strings.FieldsSeq(names) {
 			var r struct {
 				Title, Figure   string
