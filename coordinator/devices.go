@@ -29,7 +29,7 @@ func (s *privatePhase) computeOn(cfg *core.Config) error {
 		s.arithmetic, s.kinds = ledger.Arithmetic(f.Kinds()), nil
 	}
 	if s.kinds == nil && len(ledger.KindsOf(s.arithmetic)) > 1 {
-		return fmt.Errorf("nothing says how fast workers of %s are, by which they would have to share a step", s.arithmetic)
+		return fmt.Errorf("nothing says how fast workers of %s are, by which they would have to divide a step", s.arithmetic)
 	}
 	cfg.Kinds, cfg.Home, s.mixes = s.kinds, s.arithmetic, false
 	if f, ok := s.Fleet.(fleet.Measured); ok {

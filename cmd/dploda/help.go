@@ -45,7 +45,7 @@ const firstHelp = `A first run:
   dploda sample --run run/run --n 10000 --out more           # draw more images, at no cost in ε
 
 Several machines:
-  dploda cluster   # share a run among machines, and survive the loss of any one
+  dploda cluster   # spread a run over machines, and survive the loss of any one
   dploda sites     # train one model with other sites, while no image leaves its own
 
 All commands: dploda help

@@ -40,7 +40,7 @@ are a new cohort of the data domain, with the whole budget and the earlier size,
 If earlier units are gone or changed, or few are new, init stops and asks for --cohort.
 
 Beside NAME.yaml it writes NAME.private.png, real images as the run will see them: look at it, and
-do not share it. Where tables or archives do not give the images' exact paths, it lists the files in
+do not publish it. Where tables or archives do not give the images' exact paths, it lists the files in
 NAME.manifest.private.csv. 'dploda init NAME.yaml' renews only that list, and keeps the earlier one
 for stopped runs.`,
 		Args: oneArg("the folder of the images"),

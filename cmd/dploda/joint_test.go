@@ -170,7 +170,7 @@ func TestTwoMachinesAndAClusterTrainOneModel(t *testing.T) {
 		p.endsWith(0, "privacy spent")
 	}
 	operate("ledger", "export", "--out", east.path("run", "share", "ledger.export")).endsWith(0, "")
-	operate("ledger", "verify").endsWith(0, "north, .*of which this is east; h = 2 .*share alone, the granted ε is")
+	operate("ledger", "verify").endsWith(0, "north, .*of which this is east; h = 2 .*noise alone, the granted ε is")
 	for _, h := range all {
 		for _, file := range []string{"adapter.safetensors", "mixture.safetensors", "guide.safetensors"} {
 			if !bytes.Equal(read(t, h.path("run", "share", file)), read(t, north.path("run", "share", file))) {

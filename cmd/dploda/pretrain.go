@@ -54,7 +54,7 @@ that first, and then the base on its latents.`,
 	cmd.Flags().StringVar(&opts.Data, "data", "", "folder of the public data set")
 	cmd.Flags().StringVar(&opts.State, "state", "", "the site's state folder, whose private images are refused (default $XDG_STATE_HOME/dploda)")
 	cmd.Flags().IntVar(&opts.Threads, "threads", 0, "threads (default all cores), divided among the workers")
-	cmd.Flags().IntVar(&opts.Workers, "workers", 0, "workers that share each step out over the ring (default none: this process computes alone)")
+	cmd.Flags().IntVar(&opts.Workers, "workers", 0, "workers that divide each step among them (default none: this process computes alone)")
 	cmd.Flags().BoolVar(&opts.Processes, "worker-processes", false, "make each worker a process of its own")
 	cmd.Flags().BoolVar(&f.json, "json", false, "print progress as JSON")
 	return cmd

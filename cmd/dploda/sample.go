@@ -133,7 +133,7 @@ Meanwhile DIR/preview.png shows the first ones.
 	flags.StringVar(&opts.Sampler, "sampler", "", "ddpm, ddim or dpm++ (default the run's)")
 	flags.IntVar(&steps, "steps", 0, "steps of the sampler (default the run's)")
 	flags.Float64Var(&guidance, "guidance", 0, "classifier-free guidance or the run's autoguidance, 0 for none (default the run's)")
-	flags.Float64Var(&eta, "eta", 0, "ddim: share of fresh noise, 0 to 1 (default the run's)")
+	flags.Float64Var(&eta, "eta", 0, "ddim: fraction of fresh noise, 0 to 1 (default the run's)")
 	flags.Uint64Var(&seed, "seed", config.FurtherSeed, "each seed gives other images")
 	flags.BoolVar(&opts.Own, "own", false, "begin with the images that share/ has, for example to get them in another format")
 	flags.IntVar(&opts.Threads, "threads", 0, "threads (default all cores); they do not change the images")
@@ -142,7 +142,7 @@ Meanwhile DIR/preview.png shows the first ones.
 			"with 16 bits, and the original values where the run's window is a range, png16 (png16/CLASS/*.png) and dicom (dicom/CLASS/*.dcm, marked as synthetic), each with folder; "+
 			"for masks and boxes coco (coco.json) and yolo (labels/ and data.yaml), each with folder; "+
 			"for other programs' evaluators rgb (samples-rgb.npz: as npz, grey images in three channels) and dpimagebench (gen.npz)")
-	flags.StringVar(&shard, "shard", "", "I/N: draw shard I of N, counted from 0 or from 1, into a folder that all share; the last to end writes the data set")
+	flags.StringVar(&shard, "shard", "", "I/N: draw shard I of N, counted from 0 or from 1, into one folder for all; the last to end writes the data set")
 	flags.BoolVar(&opts.Finish, "finish", false, "end the stopped sampling in --out with the images that it has")
 	registerPage(cmd, &pageAddress)
 	flags.BoolVar(&f.json, "json", false, "print the summary (and progress) as JSON")

@@ -18,7 +18,7 @@ func newSitesAllow() *cobra.Command {
 		Use:   "allow CONFIG [CODE]",
 		Short: "Let a cluster take part in a joint run, as its administrator",
 		Long: `A cluster refuses a joint run until an administrator has allowed its relay and its sites. Each site
-adds only a share of the noise, so whoever chooses the other sites could invent them, and ε would
+adds only a part of the noise, so whoever chooses the other sites could invent them, and ε would
 be far larger than the ledger says.
 
 allow needs a coordinator's identity: run it on a coordinator's machine, with that machine's --dir,

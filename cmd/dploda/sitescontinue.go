@@ -23,7 +23,7 @@ func newSitesContinue() *cobra.Command {
 		Long: `continue writes into the config, as sites.without, which sites this one leaves out. Every remaining
 site does the same, and starts its run again. From then on, those sites cannot come back.
 
-The run goes on from what was released. Each remaining site adds a larger share of the noise, so ε
+The run goes on from what was released. Each remaining site adds a larger part of the noise, so ε
 holds as it was agreed. The step that was under way is done again, at the cost of one reserved charge.`,
 		Args: oneArg("the config of the joint run"),
 		RunE: func(cmd *cobra.Command, args []string) error {

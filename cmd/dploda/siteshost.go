@@ -41,7 +41,7 @@ size of the images. Nothing is spent, and the sites learn only each other's publ
 	f.registerMethod(cmd)
 	flags := cmd.Flags()
 	flags.IntVar(&f.sites, "sites", 0, "how many sites take part, this one among them")
-	flags.IntVar(&f.trusted, "trusted", 0, "how many of them must add their share of the noise and keep it secret; with 1 each adds the whole noise (default: all but one)")
+	flags.IntVar(&f.trusted, "trusted", 0, "how many of them must add their part of the noise and keep it secret; with 1 each adds the whole noise (default: all but one)")
 	flags.StringVar(&f.relay, "relay", "", "the `URL` at which all sites reach the relay, with the login that it prints, "+
 		"such as ws://LOGIN@relay.example:7500")
 	flags.StringVar(&f.token, "invitation", "", "an earlier invitation, whose guests then need not begin again; "+

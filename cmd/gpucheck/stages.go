@@ -34,9 +34,9 @@ var stages = []stage{
 	{"step", "a DP training step against the processor's, and its bits", time.Minute, 30 * time.Second, true, stepChecks},
 	{"encoder", "the encoder's features and their gradient against the processor's", time.Minute, 30 * time.Second, true, encoderChecks},
 	{"speed", "images a second of fine-tuning, pre-training and sampling", 5 * time.Minute, time.Minute, false, speedChecks},
-	{"kernels", "each op's share of the peak that bounds it", 2 * time.Minute, 30 * time.Second, false, kernelChecks},
+	{"kernels", "each op's fraction of the peak that bounds it", 2 * time.Minute, 30 * time.Second, false, kernelChecks},
 	{"torch", "fine-tuning and sampling beside compiled PyTorch, where it is installed", 8 * time.Minute, 6 * time.Minute, false, torchChecks},
-	{"run", "dploda's default run, shortened, without and with the encoder; the GPU's busy share", 6 * time.Minute, 3 * time.Minute, false, runChecks},
+	{"run", "dploda's default run, shortened, without and with the encoder; how busy the GPU is", 6 * time.Minute, 3 * time.Minute, false, runChecks},
 }
 
 // testbed is what the checks of one process share.

@@ -46,7 +46,7 @@ func (e Bind) head() (byte, RunID, Hash) { return kindBind, e.Run, e.Prev }
 
 func (e Bind) validate() error {
 	if e.Attempt == (Hash{}) {
-		return errors.New("a share is bound to no attempt")
+		return errors.New("a summand is bound to no attempt")
 	}
 	return nil
 }
@@ -117,23 +117,23 @@ func (r *run) mayPlanJoint() error {
 	case len(r.restores) > 0:
 		return ErrRestoredJoint
 	case r.open != nil && r.open.sent && !r.stale():
-		return errors.New("the share of the open plan may have been sent; it is sent again, not replaced")
+		return errors.New("the summand of the open plan may have been sent; it is sent again, not replaced")
 	}
 	return nil
 }
 
-var errStalePlan = errors.New("a share that was drawn for a larger roster is sent")
+var errStalePlan = errors.New("a summand that was drawn for a larger roster is sent")
 
 func (r *run) send(e Send) error {
 	switch {
 	case r.open == nil || r.open.id != e.Plan || !r.open.charged || r.open.charge != e.Charge:
-		return errors.New("a share is sent without the charge of its plan")
+		return errors.New("a summand is sent without the charge of its plan")
 	case r.stale():
 		return errStalePlan
 	case !r.mechanism().Joint():
-		return errors.New("a share is sent in a phase of one site")
+		return errors.New("a summand is sent in a phase of one site")
 	case r.open.sent:
-		return errors.New("a second share of one plan")
+		return errors.New("a second summand of one plan")
 	}
 	r.open.sent = true
 	return nil
@@ -142,11 +142,11 @@ func (r *run) send(e Send) error {
 func (r *run) bind(e Bind) error {
 	switch {
 	case r.open == nil || r.open.id != e.Plan || !r.open.sent:
-		return errors.New("a share is bound to an attempt before its Send")
+		return errors.New("a summand is bound to an attempt before its Send")
 	case r.stale():
 		return errStalePlan
 	case r.open.attempt != Hash{}:
-		return errors.New("a share is bound to a second attempt")
+		return errors.New("a summand is bound to a second attempt")
 	}
 	r.open.attempt = e.Attempt
 	return nil

@@ -240,7 +240,7 @@ func (r *run) commit(e Commit) error {
 	case !r.open.charged || r.open.charge != e.Charge:
 		return errors.New("a commit without the charge of its plan")
 	case (r.mechanism().Joint() || r.stale()) && !r.open.sent:
-		return errors.New("a commit of a total to which this site has sent no share")
+		return errors.New("a commit of a total to which this site has sent no summand")
 	case e.PrevState != r.open.plan.State:
 		return errors.New("a commit begins from another state than its plan")
 	}

@@ -74,7 +74,7 @@ func (n NoisedSum) Values() []int32 { return n.values }
 // sum or zeros.
 func AddNoise(sum ExactSum, r ledger.ChargeReceipt, src *Source) (NoisedSum, error) {
 	if r.Mechanism().Joint() {
-		return NoisedSum{}, errors.New("one site's share of the noise is too little for a release: it must be masked")
+		return NoisedSum{}, errors.New("one site's part of the noise is too little for a release: it must be masked")
 	}
 	return add(sum, r, src)
 }

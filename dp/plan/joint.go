@@ -68,7 +68,7 @@ func (m Mechanism) validateSites() error {
 // validateShare checks a SigmaInt that is in range.
 func (m Mechanism) validateShare() error {
 	if s := m.ShareSigma(); m.Trusted > 1 && s*s < minShareSigma*minShareSigma*int64(m.Trusted) {
-		return fmt.Errorf("the grid is too coarse: a share of the noise is %d, and that of %d trusted sites must be at least %d·√%[2]d; trust fewer sites, or use a smaller batch",
+		return fmt.Errorf("the grid is too coarse: a site's part of the noise is %d, and that of %d trusted sites must be at least %d·√%[2]d; trust fewer sites, or use a smaller batch",
 			s, m.Trusted, minShareSigma)
 	}
 	return nil

@@ -153,7 +153,7 @@ func (s *Sampler) check(d *Denoiser, requests []Request) ([]Step, error) {
 		return nil, fmt.Errorf("guidance needs a network that knows classes and a row for \"no label\"")
 	}
 	if !(s.EndNoise >= 0 && s.EndNoise <= 1) {
-		return nil, fmt.Errorf("the last step's share of the noise must lie in [0, 1], but is %v", s.EndNoise)
+		return nil, fmt.Errorf("the last step's fraction of the noise must lie in [0, 1], but is %v", s.EndNoise)
 	}
 	grid := s.Codec.Grid()
 	for i, r := range requests {

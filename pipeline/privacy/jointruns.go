@@ -43,8 +43,8 @@ func sitesOf(run ledger.RunView) (*Sites, error) {
 
 // Summary names the sites, h, and the ε that holds without the other sites' noise.
 func (s *Sites) Summary() string {
-	text := fmt.Sprintf("%s, of which this is %s; h = %d must add their share of the noise; "+
-		"with this site's share alone, the granted ε is %s",
+	text := fmt.Sprintf("%s, of which this is %s; h = %d must add their part of the noise; "+
+		"with this site's noise alone, the granted ε is %s",
 		strings.Join(s.Names, ", "), s.Self, s.Trusted, UpTo(2, s.EpsilonOwnShare))
 	if len(s.LeftOut) > 0 {
 		text += "; it went on without " + strings.Join(s.LeftOut, ", ")

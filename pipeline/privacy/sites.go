@@ -116,11 +116,11 @@ func (s *Sites) Sentences() []string {
 		if s.Trusted > 2 {
 			fewer = "If one site fewer does so, ε is " + UpTo(2, s.EpsilonOneFewer) + ". "
 		}
-		all = append(all, fmt.Sprintf("That requires %d of the %d sites, this one among them, to add their share of the noise and keep it secret. %sWith this site's share alone, ε is %s.",
+		all = append(all, fmt.Sprintf("That requires %d of the %d sites, this one among them, to add their part of the noise and keep it secret. %sWith this site's noise alone, ε is %s.",
 			s.Trusted, len(s.Names), fewer, UpTo(2, s.EpsilonOwnShare)))
 	}
 	if len(s.LeftOut) > 0 {
-		all = append(all, s.Participation()+" The remaining sites drew larger shares of the noise, so that ε holds as before.")
+		all = append(all, s.Participation()+" The remaining sites drew larger parts of the noise, so that ε holds as before.")
 	}
 	return append(all, fmt.Sprintf("The unit is a person's records at one site. For a person who is a unit at two sites, ε is at most %s. dploda cannot tell whether there is such a person.", UpTo(2, s.EpsilonAtTwo)))
 }
@@ -130,16 +130,16 @@ func (s *Statement) describeSites(view ledger.View, run ledger.RunView) (err err
 	if slices.ContainsFunc(view.Runs, func(r ledger.RunView) bool {
 		return r.Admit.Domain == run.Admit.Domain && r.Admit.Run != run.Admit.Run && r.Admit.Phases[0].Trusted > 1
 	}) {
-		s.Describe("", "counts, in the budget of the data domain, a joint run whose ε holds only while other sites keep their shares of its noise secret")
+		s.Describe("", "counts, in the budget of the data domain, a joint run whose ε holds only while other sites keep their parts of its noise secret")
 	}
 	if s.Sites, err = sitesOf(run); s.Sites == nil {
 		return err
 	}
-	s.Describe("each step's sum left the site with its share of the noise and under masks, and was added to those of the other sites",
+	s.Describe("each step's sum left the site with its part of the noise and under masks, and was added to those of the other sites",
 		"covers this site's units; each other site has a ledger and a statement of its own, and saw every step's total",
 		"does not cover that the relay and the other sites saw how long each step took here, which hints at the number of units and of those sampled")
 	if h := s.Sites.Trusted; h > 1 {
-		s.Describe("", fmt.Sprintf("holds only if %d of the %d sites, this one among them, have added their share of the noise and keep it secret, and the code of the agreement was compared with each site", h, len(s.Sites.Names)))
+		s.Describe("", fmt.Sprintf("holds only if %d of the %d sites, this one among them, have added their part of the noise and keep it secret, and the code of the agreement was compared with each site", h, len(s.Sites.Names)))
 	}
 	return nil
 }
@@ -153,7 +153,7 @@ func (v *Verification) compareSites(stated, found *Sites) {
 		v.compareRosters(stated, found)
 		v.epsilon("ε at two sites", stated.EpsilonAtTwo, found.EpsilonAtTwo)
 		v.epsilon("ε with a trusted site fewer", stated.EpsilonOneFewer, found.EpsilonOneFewer)
-		v.epsilon("ε by this site's share alone", stated.EpsilonOwnShare, found.EpsilonOwnShare)
+		v.epsilon("ε by this site's noise alone", stated.EpsilonOwnShare, found.EpsilonOwnShare)
 	}
 }
 

@@ -129,7 +129,7 @@ This is what the run computed from the private images:
 | unit | {{.Unit}} |
 | accountant (the method that computed ε) | {{.Accountant}} |
 | cross-check by Rényi DP | granted ε ≤ {{up .RDPEpsilonGranted}}, spent ε ≤ {{up .RDPEpsilonSpent}}. This method is less tight, so its bounds are expected to lie above the figures in this statement |
-| nominal number of units (declared by the owner, not counted by dploda) | {{if .HoldsOut}}{{.DeclaredSize}} declared, and {{.NominalSize}} in training. The second number is the first one minus the share that is not trained on{{else}}{{.NominalSize}} in training{{end}} |
+| nominal number of units (declared by the owner, not counted by dploda) | {{if .HoldsOut}}{{.DeclaredSize}} declared, and {{.NominalSize}} in training. The second number is the first one minus the fraction that is not trained on{{else}}{{.NominalSize}} in training{{end}} |
 | base model that the run started from | sha256 {{.Base.SHA256}}{{with .Base.PublicData}}, trained on {{.}}{{end}}{{if not .Direct}} (by its own files){{end}} |
 {{with .Base.Autoencoder}}| autoencoder, public | sha256 {{.SHA256}}, trained on {{.PublicData}}; not changed by the run. The guarantee holds only if it has not learned from the private images |
 {{end}}| earlier private training that is recorded in the base model | {{range $i, $a := .EarlierAdapters}}{{if $i}}; {{end}}{{$a}}{{else}}none{{end}} |

@@ -251,7 +251,7 @@ func (r *Report) SharedSummary(runDir string) string {
 	if !r.Direct && r.Failure == nil {
 		line("to draw more (costs no ε)", "dploda sample --run %s --n 10000 --out more", terminal.Quote(runDir))
 	}
-	line("to share", "%s", runDir+"/share")
+	line("to publish", "%s", runDir+"/share")
 	if f := r.Frechet; f != nil {
 		line("Fréchet distance", "%.4g, of real images %.4g, in the features of %s", f.Distance, f.RealDistance, f.Features)
 	}

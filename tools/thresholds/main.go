@@ -34,8 +34,7 @@ const head = `# Thresholds
 
 These constants decide the sizes and limits of [the method](../method.md). None affects the privacy guarantee.
 The *effective size* of some units is [their number times μ](../method.md#the-budget), with the phase's own μ where a phase is named.
-*Trials* are runs on the collections of [the results](../results/README.md#the-collections), compared by the judge and by eye; few varied one constant alone.
-The rates and weights of steering name their sources in the code.
+Each constant's comment names its source. Most come from trials on [public collections](../results/README.md#the-collections), few of which varied one constant alone.
 `
 
 func main() {
@@ -56,7 +55,7 @@ func generate(root string) (text string, unexplained []string, _ error) {
 	var b strings.Builder
 	b.WriteString(head)
 	for _, s := range sections {
-		fmt.Fprintf(&b, "\n## %s\n\n| constant | value | meaning | source |\n|---|---|---|---|\n", s.title)
+		fmt.Fprintf(&b, "\n## %s\n\n| constant | value | meaning |\n|---|---|---|\n", s.title)
 		for _, pattern := range s.patterns {
 			paths, err := filepath.Glob(filepath.Join(root, "internal", pattern))
 			if err != nil || len(paths) == 0 {
@@ -72,7 +71,7 @@ func generate(root string) (text string, unexplained []string, _ error) {
 				}
 				link, _ := filepath.Rel(filepath.Join(root, filepath.Dir(page)), path)
 				for _, c := range f.constants() {
-					fmt.Fprintf(&b, "| [`%s`](%s) | %s | %s | %s |\n", c.names, filepath.ToSlash(link), c.values, c.meaning, c.source)
+					fmt.Fprintf(&b, "| [`%s`](%s) | %s | %s |\n", c.names, filepath.ToSlash(link), c.values, c.meaning)
 				}
 				unexplained = append(unexplained, f.unexplained()...)
 			}

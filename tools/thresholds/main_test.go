@@ -43,7 +43,7 @@ const gain = 0.5
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := f.constants(), []constant{{"most, more", "16,000; 0.5", "The most units.", "a paper"}}; !slices.Equal(got, want) {
+	if got, want := f.constants(), []constant{{"most, more", "16,000; 0.5", "The most units."}}; !slices.Equal(got, want) {
 		t.Errorf("rows %q, want %q", got, want)
 	}
 	if got, want := f.unexplained(), []string{"a.go:7:1", "a.go:12:1"}; !slices.Equal(got, want) {

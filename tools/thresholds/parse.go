@@ -24,7 +24,7 @@ func parse(path string, content any) (f file, err error) {
 }
 
 // A constant is a row of the table.
-type constant struct{ names, values, meaning, source string }
+type constant struct{ names, values, meaning string }
 
 func (f file) constants() (all []constant) {
 	for n := range ast.Preorder(f.File) {
@@ -38,7 +38,7 @@ func (f file) constants() (all []constant) {
 			if !group.Lparen.IsValid() {
 				comment = group.Doc.Text()
 			}
-			meaning, source, ok := strings.Cut(strings.Join(strings.Fields(comment), " "), marker)
+			meaning, _, ok := strings.Cut(strings.Join(strings.Fields(comment), " "), marker)
 			if !ok || meaning == "" || strings.HasPrefix(meaning, v.Names[0].Name+" ") {
 				continue
 			}
@@ -46,7 +46,7 @@ func (f file) constants() (all []constant) {
 			for i, value := range v.Values {
 				names, values = append(names, v.Names[i].Name), append(values, strings.ReplaceAll(types.ExprString(value), "_", ","))
 			}
-			all = append(all, constant{strings.Join(names, ", "), strings.Join(values, "; "), strings.TrimSpace(meaning), strings.TrimSuffix(strings.TrimSuffix(source, "."), " on the sets of tools/suite.py")})
+			all = append(all, constant{strings.Join(names, ", "), strings.Join(values, "; "), strings.TrimSpace(meaning)})
 		}
 	}
 	return all

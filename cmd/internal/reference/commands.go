@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -21,6 +22,9 @@ func Commands(cmd *cobra.Command) []*cobra.Command {
 	return all
 }
 
+// developers is the group of commands that get one line each.
+const developers = "Tools for developers"
+
 func commandPage(root *cobra.Command) string {
 	var body strings.Builder
 	group, first := "", map[string]string{}
@@ -32,37 +36,33 @@ func commandPage(root *cobra.Command) string {
 				fmt.Fprintf(&body, "\n## %s\n", group)
 			}
 		}
-		about := markdown(cmd.Long)
-		if cmd.Parent() != root || about == "" { // else the text begins with what the summary says
-			about = strings.TrimSpace(cmd.Short + ".\n\n" + about)
+		usage := strings.TrimSuffix(cmd.UseLine(), " [flags]")
+		if group == developers {
+			fmt.Fprintf(&body, "\n- %s: %s.\n", code(usage), cmd.Short)
+			continue
 		}
-		if usage := strings.TrimSuffix(cmd.UseLine(), " [flags]"); usage != cmd.CommandPath() {
-			about = "    " + usage + "\n\n" + about
+		fmt.Fprintf(&body, "\n%s %s\n\n", level, cmd.CommandPath())
+		if usage != cmd.CommandPath() {
+			fmt.Fprintf(&body, "    %s\n\n", usage)
 		}
-		fmt.Fprintf(&body, "\n%s %s\n\n%s\n", level, cmd.CommandPath(), about)
-		body.WriteString(flagSection(cmd, first))
-		if !cmd.HasAvailableSubCommands() && strings.TrimSpace(cmd.Example) != cmd.CommandPath() {
-			fmt.Fprintf(&body, "\n  %s\n", strings.ReplaceAll(cmd.Example, "\n", "\n  "))
-		}
+		body.WriteString(opening(cmp.Or(cmd.Long, cmd.Short+".")) + "\n" + flagSection(cmd, first))
 	}
-	return "The exit code is 0 for success, 1 for a failure, 2 for a mistake in the command line or the config, and 3 if a signal has stopped the work.\n" +
-		"`dploda COMMAND --help` shows the usual flags, and `dploda help COMMAND` all. A flag that several commands have alike is described once, and the others link to it.\n" +
+	return "This page says what each command does, and lists its flags. A flag that several commands have alike is described once, and the others link to it.\n" +
+		"`dploda help COMMAND` adds the details and examples, which [the guides](../README.md) cover too.\n\n" +
+		"The exit code is 0 for success, 1 for a failure, 2 for a mistake in the command line or the config, and 3 if a signal has stopped the work.\n" +
 		body.String()
 }
 
 var indented = regexp.MustCompile(`(?m)^ `)
 
-// markdown keeps the layout of a help text's paragraphs that have indented lines.
-func markdown(help string) string {
+// opening is the first paragraph of a help text, with the indented one that it may introduce.
+func opening(help string) string {
 	paragraphs := strings.Split(help, "\n\n")
-	for i, p := range paragraphs {
-		if indented.MatchString(p) {
-			paragraphs[i] = "```text\n" + p + "\n```"
-		} else {
-			paragraphs[i] = cellEscapes.Replace(p)
-		}
+	text := cellEscapes.Replace(paragraphs[0])
+	if len(paragraphs) > 1 && indented.MatchString(paragraphs[1]) {
+		text += "\n\n```text\n" + paragraphs[1] + "\n```"
 	}
-	return strings.Join(paragraphs, "\n\n")
+	return text
 }
 
 // flagSection has a table of a command's flags. Those that an earlier command has alike are links to it:

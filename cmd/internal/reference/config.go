@@ -108,7 +108,7 @@ func configPage(configs []configFile) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, `A key comes from a flag, else from [the environment](environment.md#keys), else from the file, else from its
 default. A default of – is unset: the key is required, or follows from others. An optional section's defaults hold only if the config has that section. %s prints the
-values that a run would have.
+values that a run would have. The sections of [superseded methods](../compatibility.md#superseded-methods) are left out.
 
 For completion in an editor, put a line such as %s first in the file;
 %s does.
@@ -116,41 +116,48 @@ For completion in an editor, put a line such as %s first in the file;
 	var run configFile // the other configs refer to it for what they have alike
 	for _, c := range configs {
 		fmt.Fprintf(&b, "\n## %s\n\nJSON Schema: [%s](%[2]s).\n\n%s", c.title, c.schemaFile(), c.table("", configFile{}))
+		sections, alike := "", []string(nil)
 		for _, k := range c.keys {
-			if k.Section() != nil {
-				b.WriteString(c.describeSection(k, run))
+			above, _, nested := strings.CutLast(k.Path, ".")
+			switch {
+			case k.Section() == nil, strings.Contains(k.meaning, " is superseded"), nested && c.alike(above, run):
+			case c.alike(k.Path, run):
+				alike = append(alike, "["+code(k.Path)+"](#"+anchor(k.Path)+")")
+			default:
+				sections += c.describeSection(k, run)
 			}
 		}
+		if alike != nil {
+			b.WriteString("\nThese sections are as in a run: " + strings.Join(alike, ", ") + ".\n")
+		}
+		b.WriteString(sections)
 		run = configs[0]
 	}
 	return b.String()
 }
 
-// describeSection gives a heading, a sentence and a table. It is empty if the section above it is as in a run.
-func (c configFile) describeSection(k key, run configFile) string {
-	asInRun := func(path string) bool { return slices.EqualFunc(c.children(path), run.children(path), key.same) }
-	heading := fmt.Sprintf("\n### %s\n\n", strings.TrimPrefix(c.name+": "+k.Path, "run: "))
-	switch above, _, nested := strings.CutLast(k.Path, "."); {
-	case nested && asInRun(above) && asInRun(k.Path):
-		return ""
-	case asInRun(k.Path):
-		return heading + "As " + inRun(k.Path) + ".\n"
-	case k.Owner == reflect.TypeFor[config.Superseded](): // no new config may have it
-		return "\n" + k.meaning + "\n"
-	case k.optional():
-		return heading + k.meaning + " It is optional.\n\n" + c.table(k.Path, run)
-	}
-	return heading + k.meaning + "\n\n" + c.table(k.Path, run)
+// alike reports whether a section has the keys and defaults that it has in a run.
+func (c configFile) alike(section string, run configFile) bool {
+	return slices.EqualFunc(c.children(section), run.children(section), key.same)
 }
 
-func inRun(section string) string { return "[in a run](#" + strings.ReplaceAll(section, ".", "") + ")" }
+// describeSection gives a heading, a sentence and a table.
+func (c configFile) describeSection(k key, run configFile) string {
+	about := k.meaning
+	if k.optional() {
+		about += " It is optional."
+	}
+	return fmt.Sprintf("\n### %s\n\n%s\n\n%s", strings.TrimPrefix(c.name+": "+k.Path, "run: "), about, c.table(k.Path, run))
+}
+
+func anchor(section string) string { return strings.ReplaceAll(section, ".", "") }
 
 // children are the keys of a section; "" is the file's top.
 func (c configFile) children(section string) []key {
 	return slices.DeleteFunc(slices.Clone(c.keys), func(k key) bool { return k.Path[:max(0, strings.LastIndexByte(k.Path, '.'))] != section })
 }
 
-var shortType = strings.NewReplacer("a list, each a whole number", "integers", "a list, each a number", "numbers", "a list, each a section", "sections", "a list, each ", "list of ", "a whole number", "integer", "a number", "number")
+var shortType = strings.NewReplacer("a list, each a whole number", "integers", "a list, each a number", "numbers", "a list, each a section", "sections", "a list, each ", "list of ", "a whole number", "integer", "a number", "number", "true or false", "boolean")
 
 // table has the keys of a section that are not as in run.
 func (c configFile) table(section string, run configFile) string {
@@ -160,11 +167,15 @@ func (c configFile) table(section string, run configFile) string {
 			continue
 		}
 		if slices.ContainsFunc(run.children(section), func(r key) bool { return r.Path == k.Path && k.same(r) }) {
-			shared = "\nThe other keys are as " + inRun(section) + ".\n"
+			shared = "\nThe other keys are as [in a run](#" + anchor(section) + ").\n"
 			continue
 		}
 		values, value := shortType.Replace(k.Type()), "–"
-		if k.limits != "" {
+		switch {
+		case k.limits == "":
+		case values == "text", values == k.limits: // the limits say it all
+			values = k.limits
+		default:
 			values += ": " + k.limits
 		}
 		if !k.unset() {

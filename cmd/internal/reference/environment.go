@@ -63,27 +63,13 @@ overrides the file, and adds the key's section where that is absent. Each comman
 		b.WriteString(row(code(name), meaning))
 	}
 	b.WriteString("\n## Files\n\n" + describedFiles)
-	others := ""
-	for _, c := range src.constants {
-		if c.isUsersFile() && !strings.Contains(describedFiles, c.value+"`") {
-			others += row(code(c.value), predicate(c.name, c.comment))
-		}
-	}
-	if others != "" {
-		b.WriteString("\n" + tableHead("further files", "what it is") + others)
-	}
 	return b.String()
 }
 
-// describedFiles says where the main files lie. Those that it lacks are added from their constants.
+// describedFiles says where the main files lie.
 //
 //go:embed files.md
 var describedFiles string
-
-// isUsersFile reports an exported constant called …File.
-func (c constant) isUsersFile() bool {
-	return strings.HasSuffix(c.name, "File") && c.name[0] <= 'Z' && strings.Contains(c.value, ".")
-}
 
 // flagsOf returns the flags whose help names a variable.
 func flagsOf(root *cobra.Command, variable string) (flags []string) {

@@ -1,6 +1,6 @@
 // Package reference makes docs/reference and the configs' JSON Schemas from the code: keys from the
 // fields of package config and their comments, limits from what its validation answers, commands
-// from cobra, variables and files from constants. Only a test of cmd/dploda imports it.
+// from cobra, variables from constants. Only a test of cmd/dploda imports it.
 package reference
 
 import (

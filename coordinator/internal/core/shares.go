@@ -50,13 +50,13 @@ func checkPartition(ids []uint32, shares map[string][]uint32) error {
 	for name, part := range shares {
 		for _, id := range part {
 			if _, ok := left[id]; !ok {
-				return fmt.Errorf("the share of worker %s is no part of the sample or overlaps another share", name)
+				return fmt.Errorf("the shard of worker %s is no part of the sample or overlaps another shard", name)
 			}
 			delete(left, id)
 		}
 	}
 	if len(left) != 0 {
-		return fmt.Errorf("the shares do not cover the sample")
+		return fmt.Errorf("the shards do not cover the sample")
 	}
 	return nil
 }

@@ -155,7 +155,7 @@ func (g *Grid) cell(p *point, of *quoted, seed int, factor float64) *Cell {
 		spec := *of.spec
 		spec.Seed = uint64(seed)
 		c := g.cellOf(&spec, of)
-		c.Label = fmt.Sprintf("%s, ε %g, share %g, seed %d", p.Method, p.Epsilon, p.Share, seed)
+		c.Label = fmt.Sprintf("%s, ε %g, data_share %g, seed %d", p.Method, p.Epsilon, p.Share, seed)
 		return c
 	}
 	spec := varied(*of.spec, p.Setting, seed, factor)

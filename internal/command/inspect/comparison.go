@@ -32,7 +32,7 @@ func (f *gridFacts) rows(t *terminal.Table) {
 	t.Row("base", "%s", f.Base)
 	t.Row("methods", "%s", strings.Join(f.Methods, ", "))
 	t.Row("ε of each run", "%v at δ %g", f.Epsilons, f.Delta)
-	t.Row("shares of the images", "%v", f.Shares)
+	t.Row("fractions of the images", "%v", f.Shares)
 	t.Row("seeds", "%d", f.Seeds)
 	if len(f.Tune) > 0 {
 		t.Row("learning rates tried", "%v times the rule's", f.Tune)

@@ -25,7 +25,7 @@ type CompareSpec struct {
 	Shares []float64 `yaml:"shares"`
 	// Seeds is the number of runs for each setting.
 	Seeds int `yaml:"seeds"`
-	// Tune lists factors for the default learning rate. Each method tries all of them at each ε and share, and keeps the
+	// Tune lists factors for the default learning rate. Each method tries all of them at each ε and fraction, and keeps the
 	// one that does best on held-out units. An empty list keeps the default rate.
 	Tune     []float64 `yaml:"tune"`
 	Training Training  `yaml:"training"`

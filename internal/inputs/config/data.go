@@ -108,8 +108,7 @@ type Data struct {
 	// UnitFolder makes one unit of the images in folders of the same name: 1 means an image's own folder, 2 the one above
 	// it, and so on.
 	UnitFolder int `yaml:"unit_folder,omitempty"`
-	// UnitTag makes one unit of the DICOM files that share this tag: PatientID, StudyInstanceUID, SeriesInstanceUID or
-	// SOPInstanceUID.
+	// UnitTag makes one unit of the DICOM files that agree in this tag.
 	UnitTag string `yaml:"unit_tag,omitempty"`
 	// UnitPattern says where a file's name holds its unit, with * for anything: UNIT_slice* reads
 	// patient001 from patient001_slice003.png. The parts of several UNITs make one name.
@@ -196,8 +195,7 @@ func (s Split) check(c *checker, files, table bool) {
 type Transform struct {
 	// Upright applies the EXIF orientation of every file, PNG files included.
 	Upright bool `yaml:"upright,omitempty"`
-	// CropMargins cuts margins off every upright image before all other steps, in percent of its height or width, such
-	// as top=12,left=5. The other sides are bottom and right.
+	// CropMargins cuts margins off every upright image before all other steps, in percent of its height or width.
 	CropMargins Margins `yaml:"crop_margins,omitempty"`
 	// Window sets the values that become black and white in images of more than 8 bits a channel.
 	Window Window `yaml:"window,omitempty"`

@@ -19,7 +19,7 @@ type Guide struct {
 	FastSteering bool `yaml:"fast_steering"`
 	// FastEncoding lets processors encode the private images in 8-bit integers too, which shortens the private phases. The guarantee is the same.
 	FastEncoding bool `yaml:"fast_encoding,omitempty"`
-	// LinearShare is the fraction of the privacy budget, as μ², that trains the private classifier on the encoder's features. It adds up with the other shares.
+	// LinearShare is the fraction of the privacy budget, as μ², that trains the private classifier on the encoder's features. It adds up with the other fractions.
 	// Its tuned value follows from ε and the units of a class. With 0, the run has no such classifier.
 	LinearShare float64 `yaml:"linear_share,omitempty"`
 }

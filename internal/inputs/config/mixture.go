@@ -1,7 +1,7 @@
 package config
 
 // Mixture configures a private mixture of Gaussians, whose samples are the initial images of diffusion. Its keys are described for
-// format 6. The defaults belong to format 3, which holds without `format`, so set share and noise too.
+// format 6. The defaults belong to format 3, which holds without `format`, so set Share and Noise too.
 type Mixture struct {
 	// Format is the version of the method. Its tuned value is 6, or 3 for latent bases and for more than 500 classes.
 	// A new run refuses 4 and 5.

@@ -146,7 +146,7 @@ type Handwriting struct {
 	Ink float64 `yaml:"ink"`
 }
 
-// Mix is how often an image is trained under which condition; the shares sum
+// Mix is how often an image is trained under which condition; the fractions sum
 // to 1.
 type Mix struct {
 	// None is the fraction of images that are trained without a condition.
@@ -296,6 +296,6 @@ func (t Train) check(c *checker, prototypes bool) {
 	m := t.ConditionMix
 	sum := m.None + m.Class + m.Both + m.Prototype
 	least := min(m.None, m.Class, m.Both, m.Prototype)
-	c.require("train.condition_mix", least >= 0 && sum > 0.999 && sum < 1.001, "must hold shares that sum to 1, not to %.4g", sum)
+	c.require("train.condition_mix", least >= 0 && sum > 0.999 && sum < 1.001, "must hold fractions that sum to 1, not to %.4g", sum)
 	c.require("train.condition_mix", prototypes || m.Both == 0 && m.Prototype == 0, "asks for prototypes, but prototype_channel is false")
 }

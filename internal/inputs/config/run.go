@@ -130,7 +130,7 @@ type Finetune struct {
 	// LabelDrop is the fraction of draws that are trained without their label, for classifier-free guidance.
 	LabelDrop float64 `yaml:"label_drop"`
 
-	// TrainingCurve releases a noisy mean loss and share of clipped gradients
+	// TrainingCurve releases a noisy mean loss and fraction of clipped gradients
 	// with every step, at 0.1 % more noise each.
 	TrainingCurve bool `yaml:"training_curve"`
 	// LossBound is the value to which each example's loss is clamped in the training curve.
@@ -159,7 +159,7 @@ type Evaluate struct {
 	// LearningRate is the learning rate of the cnn. It does not affect wrn-16-4.
 	LearningRate float64 `yaml:"learning_rate"`
 	// Replicas is the number of copies of the cnn that are trained on different batches and averaged every few steps, so that
-	// as many workers can share its training. The result depends on it, but not on the number of workers. Short
+	// as many workers can divide its training. The result depends on it, but not on the number of workers. Short
 	// trainings use one copy.
 	Replicas int `yaml:"replicas"`
 	// Augment turns on random augmentation of the classifier's training images.
@@ -398,7 +398,7 @@ func (e Evaluate) check(c *checker) {
 	c.require("evaluate.hold_out", e.HoldOut >= 0 && e.HoldOut <= 0.5, "must lie from 0 to 0.5, not %v", e.HoldOut)
 	c.oneOf("evaluate.choose", e.Choose, ChooseBest, ChooseLast)
 	c.require("evaluate.hold_out", e.Choose == ChooseLast || e.HoldOut > 0,
-		"is 0: no image is kept apart to choose the best epoch by; give a share, or evaluate.choose: last")
+		"is 0: no image is kept apart to choose the best epoch by; give a fraction, or evaluate.choose: last")
 	c.within("evaluate.epochs", e.Epochs, 1, 10_000)
 	c.within("evaluate.replicas", e.Replicas, 1, 64)
 	c.decay("evaluate.augment_skip", e.AugmentSkip)

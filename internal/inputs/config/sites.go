@@ -16,7 +16,7 @@ type Sites struct {
 	Relay string `yaml:"relay"`
 	// Self is this site's name in Roster.
 	Self string `yaml:"self"`
-	// Trusted is the number of sites that must add their share of the noise and keep it secret, for ε to hold.
+	// Trusted is the number of sites that must add their part of the noise and keep it secret, for ε to hold.
 	Trusted int `yaml:"trusted"`
 	// Roster lists all sites. Each has the keys name, key (its public one) and units (the declared number that it trains on).
 	Roster []Site `yaml:"roster"`

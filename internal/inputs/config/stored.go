@@ -91,7 +91,7 @@ type Teacher struct {
 	Steps int `yaml:"steps"`
 	// Temperature divides the teacher's logits before they become soft labels.
 	Temperature float64 `yaml:"temperature"`
-	// Trust is the teacher's share of a soft label; the rest is the class that the image was
+	// Trust is the teacher's part of a soft label; the rest is the class that the image was
 	// made for.
 	Trust float64 `yaml:"trust"`
 	// PublicImages says whether the base's public images are handed out in place of drawn ones:

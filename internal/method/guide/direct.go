@@ -22,7 +22,7 @@ import (
 // direct is a guide that is trained for its classifier alone. It has no pilot. It implements phase.Trainer.
 type direct struct{ *guide }
 
-// Source: trials on the sets of docs/evaluation.md#the-direct-classifier.
+// Source: trials on blood cells, circuit boards, EuroSAT, Fashion-MNIST, MNIST and CIFAR-10.
 const (
 	directDescentShare = 0.85
 	// maxMappedArea bounds the level that takes a thumbnail's place, so that the coarsest ones see whole objects.

@@ -162,7 +162,7 @@ func (p *guide) Report(ctx context.Context, o *phase.Outcome) (section.Section, 
 	}
 	s.Phase.Ablations = []*section.Ablation{{
 		TrainedOn: "the guide itself",
-		Meaning:   "A linear classifier of the real images, by its share of ε.",
+		Meaning:   "A linear classifier of the real images, by its part of ε.",
 		Accuracy:  new(classifier.Accuracy(o.Test, predicted)),
 	}}
 	return s, nil

@@ -43,7 +43,7 @@ const usualSteps, DirectSteps = 60, 100
 
 // TunedShare returns the phase's share of μ², for a run of this effective size. It is 0 if there is no label to learn.
 func TunedShare(r *phase.Run, effectiveSize float64) float64 {
-	// The share gives an average class this effective size, within the limits. Source: trials on the sets of tools/private_classifier.py.
+	// The phase's fraction of μ² gives an average class this effective size, within the limits. Source: trials on the sets of tools/private_classifier.py.
 	const enough, least, most = 600, 0.03, 0.15
 	if len(r.Classes) < 2 && len(r.Attributes) == 0 {
 		return 0
@@ -175,7 +175,7 @@ func (p *linear) Report(ctx context.Context, o *phase.Outcome) (section.Section,
 		return s, err
 	}
 	s.Phase.Ablations = []*section.Ablation{{
-		TrainedOn: "the real images, privately", Meaning: "The private classifier, by its share of ε.", Accuracy: new(classifier.Accuracy(o.Test, predicted)),
+		TrainedOn: "the real images, privately", Meaning: "The private classifier, by its part of ε.", Accuracy: new(classifier.Accuracy(o.Test, predicted)),
 	}}
 	return s, nil
 }

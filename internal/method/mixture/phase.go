@@ -105,7 +105,7 @@ func calibrate(r *phase.Run, epsilon, signal float64) (phase.Phase, error) {
 		p.Releases += ". A second search looked for small round findings, such as nodules. The file holds noised statistics of their appearance, position, size and contrast"
 	}
 	if len(r.Attributes) > 0 {
-		p.Releases += ". Each further label has a noised effect on the means and shares"
+		p.Releases += ". Each further label has a noised effect on the means and weights"
 	}
 	return p, err
 }

@@ -69,7 +69,7 @@ func (p *Pair) OpenShare(b, clear []byte) ([]byte, error) {
 	}
 	plain, err := aead.Open(b[:0], make([]byte, 12), b, clear)
 	if err != nil {
-		return nil, errors.New("the share is not sealed for this worker and generation")
+		return nil, errors.New("the shard is not sealed for this worker and generation")
 	}
 	return plain, nil
 }

@@ -42,7 +42,7 @@ func (l *Link) Meet(ctx context.Context, q Request) error {
 // ticketWords is the length of a ticket in a vector.
 const ticketWords = 4
 
-var errOtherTicket = errors.New("the other sites were told of another share of this site than it has")
+var errOtherTicket = errors.New("the other sites were told of another summand of this site than it has")
 
 // Attempt exchanges the sites' tickets of a step, and returns the hash of them all. Masks that are keyed by it are
 // never those of another share of this site, whatever the others have sent, since its own ticket is among them.

@@ -8,7 +8,7 @@ import (
 )
 
 // ErrLost says that neither the site nor the relay has a masked vector any more.
-var ErrLost = errors.New("this site's share of the step is lost or damaged, and a second one must not take its place")
+var ErrLost = errors.New("this site's summand of the step is lost or damaged, and a second one must not take its place")
 
 // EndedError says that a round has no total, because a site has no charge left for it.
 type EndedError struct{ Site string }
@@ -27,7 +27,7 @@ type RolledBackError struct {
 }
 
 func (e *RolledBackError) Error() string {
-	return fmt.Sprintf("this site's state folder was rolled back: site %s has signed for shares of it "+
+	return fmt.Sprintf("this site's state folder was rolled back: site %s has signed for summands of it "+
 		"that its ledger does not have", e.Signer)
 }
 

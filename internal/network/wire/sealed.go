@@ -101,7 +101,7 @@ type Share struct {
 }
 
 // String prints nothing of it.
-func (s *Share) String() string { return "share [redacted]" }
+func (s *Share) String() string { return "shard [redacted]" }
 
 // GoString keeps it from %#v.
 func (s *Share) GoString() string { return s.String() }

@@ -79,7 +79,7 @@ func (c Config) validate(images Images) error {
 	case c.Epochs < 1, c.Epochs > math.MaxUint16, c.Batch < 1, !(c.LR > 0), c.Threads < 1:
 		return fmt.Errorf("classifier training needs 1 to 65535 epochs, batch, rate and threads above 0, but has %d, %d, %v and %d", c.Epochs, c.Batch, c.LR, c.Threads)
 	case !(c.HoldOut >= 0 && c.HoldOut < 1):
-		return fmt.Errorf("the held-out share of the training images must lie in [0, 1), but is %v", c.HoldOut)
+		return fmt.Errorf("the held-out fraction of the training images must lie in [0, 1), but is %v", c.HoldOut)
 	case !(c.AugmentSkip >= 0 && c.AugmentSkip <= 1):
 		return fmt.Errorf("the probability of skipping augmentation must lie in [0, 1], but is %v", c.AugmentSkip)
 	case !(c.LabelSmoothing >= 0 && c.LabelSmoothing < 1):

@@ -55,7 +55,7 @@ class Agreement:
     code: str  # a hash of the sites' keys and settings, to compare with each other site
     approved: bool
     sites: tuple[str, ...]
-    trusted: int  # how many must add their share of the noise and keep it secret
+    trusted: int  # how many must add their part of the noise and keep it secret
     epsilon: float
     delta: float
     epsilon_at_two_sites: float  # for a person who is a unit at two

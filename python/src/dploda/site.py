@@ -59,7 +59,7 @@ class Site(Synthesizer):
         Args:
             sites: how many take part, this one among them.
             relay: the URL at which all reach `dploda relay`, with the login that it prints.
-            trusted: how many must add their share of the noise and keep it secret; by default all but one.
+            trusted: how many must add their part of the noise and keep it secret; by default all but one.
             invite: is called with the invitation, which only the other sites may get. By default it goes into a file.
             names: what the joint run calls some of this site's classes, kinds, labels or values, as {"tumor": "tumour"}
                 or, for one label, {"sex": {"M": "male"}}. A name that is mapped onto itself stays apart from similar ones.

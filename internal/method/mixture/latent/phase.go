@@ -77,7 +77,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	n := r.BaselineImages()
 	return &mixturePhase{run: r, spec: spec, Info: phase.Info{
 		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower mixture.share", File: File,
-		Releases: File + " holds, for each component of a class, its noised share of the class and the noised mean and covariance of the private images' poses, straightness, low frequencies, texture and edge amplitudes and palettes; drawn images start from these",
+		Releases: File + " holds, for each component of a class, its noised fraction of the class and the noised mean and covariance of the private images' poses, straightness, low frequencies, texture and edge amplitudes and palettes; drawn images start from these",
 		Ablations: []phase.Ablation{
 			{Images: n, Row: section.Ablation{
 				TrainedOn: fmt.Sprintf("%d of them", n), Meaning: "As many as in the rows below: from the mixture, drawn by the adapted network."}},

@@ -54,7 +54,7 @@ func (a Accuracy) MarshalJSON() ([]byte, error) {
 }
 
 const accuracyNotice = "These figures are exact, and ε does not cover them: keep them as private as the images. " +
-	"Choosing settings by them, or which run to share, is not covered by ε either."
+	"Choosing settings by them, or which run to publish, is not covered by ε either."
 
 // Measure measures the finished run of this config in opts.Out, for the owner of its images.
 // It charges nothing and writes nothing into the run's folder.

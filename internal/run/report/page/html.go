@@ -180,7 +180,7 @@ func curves(r *Run) (list []template.HTML, err error) {
 			Format: func(y float64) string { return fmt.Sprintf("%.3f", y) }, Curve: loss,
 		}.Smoothed(loss.Mean()),
 		charts.Chart{
-			Name: "Clipped gradients", Note: "The released share.",
+			Name: "Clipped gradients", Note: "The released fraction.",
 			Format: func(y float64) string { return fmt.Sprintf("%.2f", y) }, Curve: of(phaseStep, func(p Point) *float64 { return p.Clipped }),
 		}.Smoothed(1),
 		{Name: "ε spent", Format: func(y float64) string { return privacy.UpTo(2, y) }, Curve: of(step, func(p Point) *float64 { return p.Epsilon })},

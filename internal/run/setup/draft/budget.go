@@ -7,7 +7,7 @@ import (
 	"github.com/dploda/dploda/internal/phase"
 )
 
-// The adapters' share of μ². More adds nothing measurable beside mixture and guide.
+// The adapters' fraction of μ². More adds nothing measurable beside mixture and guide.
 // Source: the rows "no adapters" of tools/suite.py.
 const adapterShare = 0.015
 
@@ -15,7 +15,7 @@ const adapterShare = 0.015
 // As they grow, that noise stops mattering long before the mixture's does, whose components have far fewer units.
 func divideBudget(r *phase.Run) error {
 	const (
-		// The mixture's part of what it shares with the guide: for small classes, for large ones, and for large ones with an encoder and one label.
+		// The mixture's part of what it and the guide get: for small classes, for large ones, and for large ones with an encoder and one label.
 		// Source: trials on the sets of tools/suite.py.
 		least, most, mostWithTargets = 0.2, 0.35, 0.85
 		// The effective size of a class at which that part is halfway up, and that of all units at which the encoder's limit is.

@@ -30,7 +30,7 @@ func (d *draft) makeDirectLinear() {
 }
 
 // chooseDirect sets the guide's classifier, at the shape that synthetic images would have. The values are those of the
-// measured runs (docs/evaluation.md#the-direct-classifier).
+// trials in internal/method/guide/direct.go.
 func (d *draft) chooseDirect() error {
 	const batch, steps = 2048, 200
 	if len(d.classes()) < 2 || d.found.Attributes != nil || !d.guided() {

@@ -125,7 +125,7 @@ func New(ctx context.Context, spec *config.RunSpec, o Options) (*Forecast, error
 			return nil, err
 		}
 		f.Division, f.minorDPSGD = shares, isMinor(held, shares)
-		f.summaries += fmt.Sprintf("how the budget of ε %g is divided (as shares of μ² in Gaussian DP, since the phases' ε do not simply add up): %s\n", spec.Privacy.Epsilon, DivisionText(shares))
+		f.summaries += fmt.Sprintf("how the budget of ε %g is divided (as fractions of μ² in Gaussian DP, since the phases' ε do not simply add up): %s\n", spec.Privacy.Epsilon, DivisionText(shares))
 		if spec.Sites != nil {
 			if f.Sites, err = agreement.OfPlan(held); err != nil {
 				return nil, err

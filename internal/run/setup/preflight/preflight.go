@@ -236,7 +236,7 @@ func (d Data) emptyClass() *problem.Problem {
 	default:
 		remedy = "number the labels from 0 without a gap, and give data.class_names one name for each"
 	}
-	return &problem.Problem{Cause: "a class has no image, so its share of the synthetic images would show nothing", Evidence: d.classesOfSize(units, 0, 0), Remedy: remedy,
+	return &problem.Problem{Cause: "a class has no image, so its part of the synthetic images would show nothing", Evidence: d.classesOfSize(units, 0, 0), Remedy: remedy,
 		Settings: problem.Keys("data.class_names")}
 }
 
