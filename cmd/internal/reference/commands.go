@@ -1,7 +1,6 @@
 package reference
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -45,10 +44,14 @@ func commandPage(root *cobra.Command) string {
 		if usage != cmd.CommandPath() {
 			fmt.Fprintf(&body, "    %s\n\n", usage)
 		}
-		body.WriteString(opening(cmp.Or(cmd.Long, cmd.Short+".")) + "\n" + flagSection(cmd, first))
+		about := cmd.Short + "."
+		if cmd.Parent() == root && cmd.Long != "" { // the guides go through the subcommands
+			about = opening(cmd.Long)
+		}
+		body.WriteString(about + "\n" + flagSection(cmd, first))
 	}
 	return "This page says what each command does, and lists its flags. A flag that several commands have alike is described once, and the others link to it.\n" +
-		"`dploda help COMMAND` adds the details and examples, which [the guides](../README.md) cover too.\n\n" +
+		"`dploda help COMMAND` adds details and examples, and [the guides](../README.md) show the commands in use.\n\n" +
 		"The exit code is 0 for success, 1 for a failure, 2 for a mistake in the command line or the config, and 3 if a signal has stopped the work.\n" +
 		body.String()
 }

@@ -128,7 +128,7 @@ For completion in an editor, put a line such as %s first in the file;
 			}
 		}
 		if alike != nil {
-			b.WriteString("\nThese sections are as in a run: " + strings.Join(alike, ", ") + ".\n")
+			b.WriteString("\nAs in a run: " + strings.Join(alike, ", ") + ".\n")
 		}
 		b.WriteString(sections)
 		run = configs[0]
@@ -141,13 +141,23 @@ func (c configFile) alike(section string, run configFile) bool {
 	return slices.EqualFunc(c.children(section), run.children(section), key.same)
 }
 
-// describeSection gives a heading, a sentence and a table.
+// rarelyEdited are the sections that a command writes, that diffusers documents, or that only built-in bases use.
+var rarelyEdited = []string{"sites", "unet", "train.condition_mix", "train.handwriting"}
+
+// describeSection gives a heading, a sentence, and a table or only the keys' names.
 func (c configFile) describeSection(k key, run configFile) string {
-	about := k.meaning
+	about, keys := k.meaning, c.table(k.Path, run)
 	if k.optional() {
 		about += " It is optional."
 	}
-	return fmt.Sprintf("\n### %s\n\n%s\n\n%s", strings.TrimPrefix(c.name+": "+k.Path, "run: "), about, c.table(k.Path, run))
+	if slices.Contains(rarelyEdited, k.Path) {
+		var names []string
+		for _, child := range c.children(k.Path) {
+			names = append(names, code(strings.TrimPrefix(child.Path, k.Path+".")))
+		}
+		keys = fmt.Sprintf("[The schema](%s) describes its keys: %s.\n", c.schemaFile(), strings.Join(names, ", "))
+	}
+	return fmt.Sprintf("\n### %s\n\n%s\n\n%s", strings.TrimPrefix(c.name+": "+k.Path, "run: "), about, keys)
 }
 
 func anchor(section string) string { return strings.ReplaceAll(section, ".", "") }
