@@ -45,10 +45,10 @@ func TestSharesMakeUpTheNoiseAndFitTheWord(t *testing.T) {
 
 func TestImpossibleSharesAreRefused(t *testing.T) {
 	for want, change := range map[string]func(*Mechanism){
-		"field Sites":        func(m *Mechanism) { m.Sites = 1 },
-		"field Trusted":      func(m *Mechanism) { m.Trusted = 5 },
+		"field Sites":       func(m *Mechanism) { m.Sites = 1 },
+		"field Trusted":     func(m *Mechanism) { m.Trusted = 5 },
 		"part of the noise": func(m *Mechanism) { m.SigmaInt = 398 },
-		"do not fit":         func(m *Mechanism) { m.Trusted, m.SigmaInt = 1, maxWord/15 },
+		"do not fit":        func(m *Mechanism) { m.Trusted, m.SigmaInt = 1, maxWord/15 },
 	} {
 		m := Mechanism{Phase: "p", Everyone: true, Dim: 1, Delta: 100, SigmaInt: 400, ClipNorm: 1, Steps: 1, Divisor: 10, Sites: 4, Trusted: 4}
 		if err := m.Validate(); err != nil {
