@@ -50,6 +50,25 @@ func TestInitWritesWhatARunAcceptsOrSaysHowManyUnitsWould(t *testing.T) {
 	}
 }
 
+// The forecast and the verdict on a class ask for the same data set, although some units are held out.
+func TestTheForecastAgreesWithTheVerdictOnAClass(t *testing.T) {
+	t.Parallel()
+	_, r := draftedPlan(t, Options{Nominal: 400})
+	if r.Spec.NominalHeldOut() == 0 {
+		t.Fatal("no unit is held out")
+	}
+	_, advice := forecast.Judge(r, forecast.Noise{})
+	needed := regexp.MustCompile(`you need about (\d+)`).FindStringSubmatch(advice)
+	if needed == nil {
+		t.Fatalf("of 400 images it says: %s", advice)
+	}
+	units, err := strconv.Atoi(needed[1])
+	must(t, err)
+	if verdict, ofClass := forecast.JudgeClass(r, float64(units)/2); verdict != forecast.Good {
+		t.Errorf("%s, but with half of them in a class: %s", advice, ofClass)
+	}
+}
+
 // With fewer layers the noise would be small enough, but the run would spend ε and learn no class.
 func TestATextToImageBaseKeepsItsAttentionHoweverFewTheUnits(t *testing.T) {
 	t.Parallel()

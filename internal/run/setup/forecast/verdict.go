@@ -44,7 +44,7 @@ func Judge(r *runplan.Plan, n Noise) (verdict, advice string) {
 // first what no setting can mend, then what the batch can.
 func judgeNoise(r *runplan.Plan, n Noise) (verdict, advice string) {
 	epsilon, batch, nominal := r.Spec.Privacy.Epsilon, r.Spec.Finetune.Batch, r.Spec.Nominal()
-	needed := func() int { return roundUp(float64(nominal) * n.Least / goodRunNoise) }
+	needed := func() int { return unitsNeeded(r, n.Least/goodRunNoise) }
 	surer := "take a larger finetune.batch and fewer finetune.steps"
 	if 2*batch > nominal { // the batch is as large as it can be
 		surer = "take fewer finetune.steps"
@@ -81,7 +81,7 @@ const minSignal, goodSignal = 50, 200
 // DP-SGD then only refines them, and gains even under much noise.
 func judgeClasses(r *runplan.Plan, signal float64) (verdict, advice string) {
 	epsilon, nominal := r.Spec.Privacy.Epsilon, r.Spec.Nominal()
-	needed := func(least float64) string { return r.Units(roundUp(float64(nominal) * least / signal)) }
+	needed := func(least float64) string { return r.Units(unitsNeeded(r, least/signal)) }
 	weak, caveat := "expect coarse images, from which a classifier learns less", unknowable
 	if r.Generative == nil {
 		weak, caveat = "the noise will cost accuracy", ""
@@ -119,6 +119,11 @@ func signalVerdict(signal float64) string {
 		return Weak
 	}
 	return Good
+}
+
+// unitsNeeded is the size of a data set that gives training factor times as many units. It includes those that are held out.
+func unitsNeeded(r *runplan.Plan, factor float64) int {
+	return roundUp(float64(r.Spec.Nominal()+r.Spec.NominalHeldOut()) * factor)
 }
 
 // roundUp keeps two digits.
