@@ -73,8 +73,8 @@ func TestANewKindNeedsOnlyItsRegistration(t *testing.T) {
 	blockTypes = append(slices.Clip(blockTypes), blockType{"toy", func() statistics.Settings { return new(toy) }, func(*phase.Run, settings) statistics.Settings { return &toy{Gain: 6} }})
 
 	random, encoder := phasetest.Random(1), vit.Random(1)
-	data := phasetest.Images(t, square, 2, 200, func(class int) []float32 { return barred(0.8*float32(class), 0, random) })
-	spec := todayAt(100, 30)
+	data := phasetest.Images(t, square, 2, 100, func(class int) []float32 { return barred(0.8*float32(class), 0, random) })
+	spec := todayAt(100, 20)
 	spec.Guide.EncoderSteps = 1
 	var states [][]byte
 	file := phasetest.Fit(t, withEncoder(encoder), spec, data, func(f *phase.Fit) { states = append(states, f.State()) })

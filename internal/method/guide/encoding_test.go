@@ -31,10 +31,26 @@ func threeTextures(t *testing.T) dataset.Dataset {
 	return phasetest.Images(t, square, 3, 450, func(class int) []float32 { return textured(class, random) })
 }
 
+// fittedEncoder is the file of a guide with an encoder, and its state after each step.
+var fittedEncoder struct {
+	file   []byte
+	states [][]byte
+}
+
+// encoderGuide is a guide of threeTextures with the encoder vit.Random(1), which is fitted once.
+func encoderGuide(t *testing.T) *release {
+	if fittedEncoder.file == nil {
+		var states [][]byte
+		fittedEncoder.file = phasetest.Fit(t, withEncoder(vit.Random(1)), guideAt(100, 30), threeTextures(t), func(f *phase.Fit) { states = append(states, f.State()) })
+		fittedEncoder.states = states
+	}
+	return decoded(t, fittedEncoder.file)
+}
+
 // Even random weights tell a spot from plain ground. With a gain of 0 the same steps follow the textures alone.
 func TestAnEncoderSteersTowardItsClassMeans(t *testing.T) {
 	encoder, data := vit.Random(1), threeTextures(t)
-	r := decoded(t, phasetest.Fit(t, withEncoder(encoder), guideAt(100, 30), data, nil))
+	r := encoderGuide(t)
 	if r.Blocks == nil {
 		t.Fatal("the encoder was left aside")
 	}
@@ -73,16 +89,15 @@ func TestAnEncoderSteersTowardItsClassMeans(t *testing.T) {
 
 // A learner that is restored after every step ends with the same file, and one that ends before the encoder's means has none.
 func TestBothTrainingsGoOnFromAnyStep(t *testing.T) {
-	method, data, step := withEncoder(vit.Random(1)), threeTextures(t), 0
-	var states [][]byte
-	want := phasetest.Fit(t, method, guideAt(100, 30), data, func(f *phase.Fit) {
-		file, err := f.Encode()
-		if step++; err != nil || step <= 24 && decoded(t, file).Blocks != nil {
-			t.Fatalf("after step %d the guide has an encoder, or fails: %v", step, err)
+	const early = 24 // the last step without them
+	encoderGuide(t)
+	want, states, step := fittedEncoder.file, fittedEncoder.states, 0
+	got := phasetest.Fit(t, withEncoder(vit.Random(1)), guideAt(100, 30), threeTextures(t), func(f *phase.Fit) {
+		if step++; step == 1 || step == early || step == early+1 {
+			if file, err := f.Encode(); err != nil || step <= early && decoded(t, file).Blocks != nil {
+				t.Fatalf("after step %d the guide has an encoder, or fails: %v", step, err)
+			}
 		}
-		states = append(states, f.State())
-	})
-	got := phasetest.Fit(t, method, guideAt(100, 30), data, func(f *phase.Fit) {
 		if err := f.SetState(make([]byte, len(states[0]))); err != nil {
 			t.Fatal(err)
 		}

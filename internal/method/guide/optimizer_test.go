@@ -26,9 +26,7 @@ func TestTheLastGradientTakesTheStepsThatCoast(t *testing.T) {
 
 func TestCoastingChangesAPassByLessThanAGreyLevel(t *testing.T) {
 	const level = 2.0 / 255
-	random := phasetest.Random(1)
-	data := phasetest.Images(t, square, 3, 450, func(class int) []float32 { return textured(class, random) })
-	r := decoded(t, phasetest.Fit(t, Method, guideAt(40, 12), data, nil))
+	r := textureGuide(t)
 	r.Steering.Prepare.Steps = 0
 	draw := func(coast int) []float32 {
 		random := phasetest.Random(2)

@@ -114,12 +114,3 @@ func TestThePilotDependsOnNoWorkersOrThreadsAndLeavesTheState(t *testing.T) {
 		}
 	}
 }
-
-// Decoding refuses values that are no numbers.
-func TestAPilotOfDegenerateImagesGivesNumbers(t *testing.T) {
-	phasetest.Degenerate(t, func(t *testing.T, data dataset.Dataset, epsilon float64) {
-		r := decoded(t, phasetest.Fit(t, Method, todayAt(epsilon, 7), data, nil))
-		r.Steering.Prepare.Steps, r.Steering.Finish.Steps = 2, 2
-		steeredCohort(t, r, r.Classes-1, func() []float32 { return phase.Levels(data.Image(0)) })
-	})
-}

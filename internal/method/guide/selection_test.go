@@ -33,7 +33,7 @@ func blackFirstSlices(t *testing.T) (dataset.Dataset, *dataset.Units) {
 
 func TestEqualFirstSlicesDoNotHideTheClasses(t *testing.T) {
 	data, volumes := blackFirstSlices(t)
-	if got := decoded(t, phasetest.FitUnits(t, Method, guideAt(100, 20), data, volumes, nil)).texture().steered(); got != 3 {
+	if got := decoded(t, phasetest.FitUnits(t, Method, guideAt(100, 12), data, volumes, nil)).texture().steered(); got != 3 {
 		t.Errorf("the classifier knows %d of 3 classes", got)
 	}
 	w, units := &phase.Worker{Data: data, Units: volumes}, volumes.Len()

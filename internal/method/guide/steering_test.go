@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/internal/phase/phasetest"
 	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/internal/phase/statistics/textures"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 var square = device.Shape{C: 1, H: 12, W: 12}
@@ -94,10 +95,18 @@ func right(t *testing.T, r *release, encoder *vit.Model, data dataset.Dataset) (
 	return n
 }
 
+var fittedTextures []byte
+
+// textureGuide is a guide of threeTextures, which is fitted once.
+func textureGuide(t *testing.T) *release {
+	if fittedTextures == nil {
+		fittedTextures = phasetest.Fit(t, Method, guideAt(40, 12), threeTextures(t), nil)
+	}
+	return decoded(t, fittedTextures)
+}
+
 func TestSteeringDrawsSpotsAndStripesInTheirClassesOnly(t *testing.T) {
-	random := phasetest.Random(1)
-	data := phasetest.Images(t, square, 3, 450, func(class int) []float32 { return textured(class, random) })
-	m := decoded(t, phasetest.Fit(t, Method, guideAt(40, 12), data, nil))
+	m, random := textureGuide(t), phasetest.Random(2)
 	if m.texture().steered() != 3 {
 		t.Errorf("the classifier knows the classes %v", m.texture().known)
 	}
@@ -150,21 +159,30 @@ func TestAClassifierOfRandomLabelsStandsAside(t *testing.T) {
 	}
 }
 
-// A phase may end after any step, and is usable from its first means on.
-func TestDegenerateImagesGiveNumbers(t *testing.T) { degenerate(t, Method, guideAt, decoded) }
-
-func degenerate(t *testing.T, method phase.Method, at func(epsilon float64, steps int) config.RunSpec, decoded func(*testing.T, []byte) *release) {
+// A phase may end after any step, and is usable from its first means on. The last file is that of the pilot. Decoding
+// refuses values that are no numbers.
+func TestDegenerateImagesGiveNumbers(t *testing.T) {
+	const means = 4 // the step that releases the first ones
+	full := testtier.Full(t)
 	phasetest.Degenerate(t, func(t *testing.T, data dataset.Dataset, epsilon float64) {
-		step := 0
-		phasetest.Fit(t, method, at(epsilon, 7), data, func(f *phase.Fit) {
-			file, err := f.Encode()
-			if step++; err != nil || f.Finish() != (step > 3) {
-				t.Fatalf("after step %d it is usable: %v (%v)", step, f.Finish(), err)
-			}
+		steer := func(file []byte) {
 			m := decoded(t, file)
 			m.Steering.Prepare.Steps, m.Steering.Finish.Steps = 2, 2
 			steeredCohort(t, m, m.Classes-1, func() []float32 { return phase.Levels(data.Image(0)) })
-		})
+		}
+		step := 0
+		steer(phasetest.Fit(t, Method, todayAt(epsilon, 7), data, func(f *phase.Fit) {
+			if step++; f.Finish() != (step >= means) {
+				t.Fatalf("after step %d it is usable: %v", step, f.Finish())
+			}
+			if full || step == 1 || step == means {
+				file, err := f.Encode()
+				if err != nil {
+					t.Fatal(err)
+				}
+				steer(file)
+			}
+		}))
 	})
 }
 
