@@ -38,19 +38,18 @@ func withSide(t testing.TB, dim int, clip float64) plan.Mechanism {
 // the exactly clipped value, up to the slack of the floating-point factor, and
 // the side coordinates are the nearest integers to theirs.
 func exact(g []float32, copies int, loss float64, m plan.Mechanism, v []int32) error {
-	var sq big.Int
+	var sq, square big.Int
 	for _, x := range v {
-		y := big.NewInt(int64(x))
-		sq.Add(&sq, y.Mul(y, y))
+		sq.Add(&sq, square.SetInt64(int64(x)*int64(x)))
 	}
 	if delta := big.NewInt(m.Delta); sq.Cmp(delta.Mul(delta, delta)) > 0 {
 		return fmt.Errorf("‖v‖² = %v exceeds Delta² = %v", &sq, delta)
 	}
 
 	prec := func(x float64) *big.Float { return new(big.Float).SetPrec(200).SetFloat64(x) }
-	norm := prec(0)
-	for _, x := range g {
-		norm.Add(norm, prec(0).Mul(prec(float64(x)), prec(float64(x))))
+	norm, next, term := prec(0), prec(0), prec(0)
+	for _, x := range g { // a float64 holds the square of a float32 exactly
+		norm, next = next.Add(norm, term.SetFloat64(float64(x)*float64(x))), norm
 	}
 	norm.Sqrt(norm)
 	factor := prec(0).Quo(prec(float64(m.GradientDelta())), prec(m.ClipNorm))
@@ -60,8 +59,9 @@ func exact(g []float32, copies int, loss float64, m plan.Mechanism, v []int32) e
 		factor.Quo(prec(Target(m)), norm)
 		clipped = true
 	}
+	rounded, _ := factor.Float64()
 	for i, x := range g {
-		want, _ := prec(0).Mul(prec(float64(x)), factor).Float64()
+		want := float64(x) * rounded
 		if off := math.Abs(float64(v[i]) - want); off > 0.5+math.Abs(want)*1e-6 {
 			return fmt.Errorf("coordinate %d is %d, exactly clipped %v", i, v[i], want)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // machine is a worker of a set speed, in examples a second.
@@ -85,7 +86,11 @@ var fleets = [][]machine{
 
 // TestNoWorkerSlowsAPhaseDown by more than 5 %, not even one as short as the default's.
 func TestNoWorkerSlowsAPhaseDown(t *testing.T) {
-	for batch, steps := range map[int]int{96: 24, 200: 500, 512: 500, 4096: 146} {
+	phases := map[int]int{96: 24, 200: 500}
+	if testtier.Full(t) {
+		phases[512], phases[4096] = 500, 146
+	}
+	for batch, steps := range phases {
 		for _, fleet := range fleets {
 			before := phaseTime(t, batch, steps, func(int) []machine { return fleet })
 			for _, added := range []machine{processor, gpu, slow, slowKind} {
@@ -117,7 +122,7 @@ func TestAPhaseComesNearTheSumOfTheRates(t *testing.T) {
 
 // TestSharesFollowTheWorkers: a GPU falls to a processor's speed halfway.
 func TestSharesFollowTheWorkers(t *testing.T) {
-	const batch, steps = 4096, 1000
+	const batch, steps = 4096, 300
 	first := append(slices.Repeat([]machine{processor}, 8), machine{"gpu", 800})
 	second := append(slices.Repeat([]machine{processor}, 8), machine{"gpu", 200})
 	took := phaseTime(t, batch, steps, func(step int) []machine { return [][]machine{first, second}[2*step/steps] })

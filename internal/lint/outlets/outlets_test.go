@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -77,7 +78,8 @@ type program struct {
 	set     *token.FileSet
 	sources map[string]string
 	files   map[string]*ast.File
-	outlets map[string][]string // of each file, so that a planted one alone is walked again
+	// What each file holds, so that a planted one alone is walked again.
+	outlets, clippers map[string][]string
 }
 
 // observers are the package trees that tell a run's owner what happens.
@@ -89,8 +91,19 @@ var observers = []string{
 // parseProgram reads every Go file that is neither a test nor a developer's tool.
 func parseProgram(t *testing.T) *program {
 	t.Helper()
+	p, err := parsed()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(p.files) < 150 {
+		t.Fatalf("only %d Go files seen: the walk has lost its way", len(p.files))
+	}
+	return p
+}
+
+var parsed = sync.OnceValues(func() (*program, error) {
 	root := filepath.Join("..", "..", "..")
-	p := &program{token.NewFileSet(), map[string]string{}, map[string]*ast.File{}, map[string][]string{}}
+	p := &program{token.NewFileSet(), map[string]string{}, map[string]*ast.File{}, map[string][]string{}, map[string][]string{}}
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -114,28 +127,22 @@ func parseProgram(t *testing.T) *program {
 		}
 		return p.add(filepath.ToSlash(rel), string(content))
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(p.files) < 150 {
-		t.Fatalf("only %d Go files seen: the walk has lost its way", len(p.files))
-	}
-	return p
-}
+	return p, err
+})
 
 func (p *program) add(path, source string) error {
 	f, err := parser.ParseFile(p.set, path, source, parser.SkipObjectResolution)
 	if err != nil {
 		return err
 	}
-	p.sources[path], p.files[path], p.outlets[path] = source, f, p.outletsOf(path, f)
+	p.sources[path], p.files[path], p.outlets[path], p.clippers[path] = source, f, p.outletsOf(path, f), clippersOf(path, f)
 	return nil
 }
 
 // with is the program with another file in a place.
 func (p *program) with(t *testing.T, path, source string) *program {
 	t.Helper()
-	changed := &program{p.set, maps.Clone(p.sources), maps.Clone(p.files), maps.Clone(p.outlets)}
+	changed := &program{p.set, maps.Clone(p.sources), maps.Clone(p.files), maps.Clone(p.outlets), maps.Clone(p.clippers)}
 	if err := changed.add(path, source); err != nil {
 		t.Fatal(err)
 	}
@@ -181,8 +188,9 @@ type structure struct {
 	message bool            // of the wire
 }
 
-// structs are the struct types by "package.Type".
+// structs are the listed struct types and those of the wire, by "package.Type".
 func (p *program) structs() map[string]structure {
+	const wire = "internal/network/wire"
 	found := map[string]structure{}
 	p.declarations(func(pkg string, d ast.Decl) {
 		general, ok := d.(*ast.GenDecl)
@@ -194,14 +202,14 @@ func (p *program) structs() map[string]structure {
 			if !ok {
 				continue
 			}
-			if s, ok := named.Type.(*ast.StructType); ok {
+			if s, ok := named.Type.(*ast.StructType); ok && (pkg == wire || fields[pkg+"."+named.Name.Name] != nil) {
 				found[pkg+"."+named.Name.Name] = structure{fields: p.fields(s)}
 			}
 		}
 	})
 	p.declarations(func(pkg string, d ast.Decl) {
 		f, ok := d.(*ast.FuncDecl)
-		if !ok || f.Recv == nil || pkg != "internal/network/wire" {
+		if !ok || f.Recv == nil || pkg != wire {
 			return
 		}
 		name := pkg + "." + strings.TrimPrefix(p.text(f.Recv.List[0].Type), "*")

@@ -53,36 +53,44 @@ func TestPlantedClippersAreFound(t *testing.T) {
 	}
 }
 
-func (p *program) checkSums() (problems []string) {
-	found := map[string]bool{}
-	for name, file := range p.files {
-		pkg := path.Dir(name)
-		// Devices lend dp/clip their loops.
-		if slices.ContainsFunc([]string{"dp/", "internal/device/"}, func(tree string) bool { return strings.HasPrefix(name, tree) }) {
-			continue
+// clippersOf lists the places where a file clips, rounds or writes a sum.
+func clippersOf(name string, file *ast.File) (found []string) {
+	pkg := path.Dir(name)
+	// Devices lend dp/clip their loops.
+	if slices.ContainsFunc([]string{"dp/", "internal/device/"}, func(tree string) bool { return strings.HasPrefix(name, tree) }) {
+		return nil
+	}
+	for _, d := range file.Decls {
+		f, _ := d.(*ast.FuncDecl)
+		sum := sumOf(f)
+		if sum != "" && writes(f.Body, sum) {
+			found = append(found, pkg+": "+types.ExprString(f.Recv.List[0].Type)+" writes its sum")
 		}
-		for _, d := range file.Decls {
-			f, _ := d.(*ast.FuncDecl)
-			sum := sumOf(f)
-			if sum != "" && writes(f.Body, sum) {
-				found[pkg+": "+types.ExprString(f.Recv.List[0].Type)+" writes its sum"] = true
-			}
-			for n := range ast.Preorder(d) {
-				switch n := n.(type) {
-				case *ast.SelectorExpr:
-					if part := types.ExprString(n); slices.Contains(clippingParts, part) {
-						found[pkg+": "+part] = true
-					}
-				case *ast.CallExpr:
-					// Tasks and streams both have an Accumulate; only a stream's is not given a context.
-					called := types.ExprString(n.Fun)
-					if strings.HasSuffix(called, ".Accumulate") && len(n.Args) == 5 && !isContext(n.Args[0]) {
-						found[pkg+": "+called] = true
-					} else if pkg == "internal/phase/task" && called == "int32" && !strings.HasPrefix(types.ExprString(n.Args[0]), "len(") {
-						found[pkg+": "+types.ExprString(n)] = true
-					}
+		for n := range ast.Preorder(d) {
+			switch n := n.(type) {
+			case *ast.SelectorExpr:
+				if part := types.ExprString(n); slices.Contains(clippingParts, part) {
+					found = append(found, pkg+": "+part)
+				}
+			case *ast.CallExpr:
+				// Tasks and streams both have an Accumulate; only a stream's is not given a context.
+				called := types.ExprString(n.Fun)
+				if strings.HasSuffix(called, ".Accumulate") && len(n.Args) == 5 && !isContext(n.Args[0]) {
+					found = append(found, pkg+": "+called)
+				} else if pkg == "internal/phase/task" && called == "int32" && !strings.HasPrefix(types.ExprString(n.Args[0]), "len(") {
+					found = append(found, pkg+": "+types.ExprString(n))
 				}
 			}
+		}
+	}
+	return found
+}
+
+func (p *program) checkSums() (problems []string) {
+	found := map[string]bool{}
+	for _, all := range p.clippers {
+		for _, what := range all {
+			found[what] = true
 		}
 	}
 	compare(found, allowedSums, func(what, _ string) {
