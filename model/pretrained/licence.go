@@ -2,75 +2,92 @@ package pretrained
 
 import (
 	"bytes"
-	"embed"
+	_ "embed"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/dploda/dploda/internal/format/bases"
+	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
-// licences has the texts of licences that a model's card may name, by their names on the Hugging Face Hub.
-//
-//go:embed licences
-var licences embed.FS
+//go:embed licences/apache-2.0.txt
+var apache []byte
 
-const maxLicenceBytes = 1 << 18
+// A paragraph stands in for a licence whose text is missing. It travels with the base as that text would.
+const standIn = "This is not a licence. A model card names the licence (%s), and its text was missing. Whoever passes this folder on must add that text."
 
-var (
-	licenceFile = regexp.MustCompile(`(?i)^(licen[cs]e|notice|copying)([-_][\w-]+)?(\.(md|txt|rst))?$`)
-	cardLicence = regexp.MustCompile(`(?m)^license(_name|_link)?: *["']?([ -~]+?)["']? *\r?$`)
-)
+var standInPattern = regexp.MustCompile(fmt.Sprintf(regexp.QuoteMeta(standIn), "(.*)"))
 
-// loadLicence joins the licences and notices in the base's folders. Without any, it goes by the model's card.
+// loadLicence reads the licence of a base, and notes a text that is missing.
 func (b *Base) loadLicence(place location) error {
 	if IsBuiltin(b.Source) {
-		b.Licence, _ = licences.ReadFile("licences/apache-2.0.txt") // embedded: cannot fail
+		b.Licence = apache
 		return nil
 	}
-	folders := slices.DeleteFunc([]string{pipelineOf(place.network), place.network, place.coder}, func(f string) bool { return f == "" })
-	var texts [][]byte
-	for _, folder := range folders {
-		entries, _ := os.ReadDir(folder) // the network has been read from it
-		for _, e := range entries {
-			if !licenceFile.MatchString(e.Name()) || e.IsDir() {
-				continue
-			}
-			text, err := disk.ReadRegular(filepath.Join(folder, e.Name()), maxLicenceBytes)
-			if err != nil {
-				return fmt.Errorf("the base's licence, which every share carries, cannot be read: %w", err)
-			}
-			if len(text) > 0 && !slices.ContainsFunc(texts, func(other []byte) bool { return bytes.Equal(other, text) }) {
-				texts = append(texts, text)
-			}
-		}
+	err := b.AddLicence(slices.DeleteFunc([]string{pipelineOf(place.network), place.network, place.coder}, func(f string) bool { return f == "" })...)
+	if missing := b.MissingLicence(); missing != "" {
+		b.Notes = append(b.Notes, terminal.Harmless("a share must carry the base's licence ("+missing+"), and the base's folder lacks its text: save that there as LICENSE"))
 	}
-	if b.Licence = bytes.Join(texts, []byte("\n\n")); len(texts) == 0 {
-		b.licenceOfCard(filepath.Join(folders[0], "README.md"))
+	return err
+}
+
+// AddLicence adds the licences and notices in the folders of one model. Without a licence, it goes by the first one's card.
+func (b *Base) AddLicence(folders ...string) error {
+	var licences, notices []string
+	for _, folder := range folders {
+		l, n := bases.LegalFiles(folder)
+		licences, notices = append(licences, l...), append(notices, n...)
+	}
+	if licences == nil {
+		b.addText(licenceOfCard(folders[0]))
+	}
+	for _, path := range slices.Concat(licences, notices) {
+		text, err := disk.ReadRegular(path, bases.MaxLicenceBytes)
+		if err != nil {
+			return fmt.Errorf("the base's licence, which every share carries, cannot be read: %w", err)
+		}
+		if len(licences) > 1 { // the owner has added the text
+			text = standInPattern.ReplaceAll(text, nil)
+		}
+		b.addText(text)
 	}
 	return nil
 }
 
-func (b *Base) licenceOfCard(path string) {
-	card, _ := disk.ReadRegular(path, 1<<20) // a base needs none
-	head, _, _ := strings.Cut(string(card), "\n---")
-	var named []string
-	for _, m := range cardLicence.FindAllStringSubmatch(head, -1) {
-		named = append(named, m[2])
-	}
-	if named == nil || !strings.HasPrefix(head, "---") {
+func (b *Base) addText(text []byte) {
+	if bytes.Contains(b.Licence, text) {
 		return
 	}
-	var err error
-	if b.Licence, err = licences.ReadFile("licences/" + named[0] + ".txt"); err != nil {
-		said := "the base's card names its licence (" + strings.Join(named, ", ") + "), but its folder lacks the text"
-		b.Licence = []byte("This is not a licence: " + said + ".\nWhoever passes this folder on must get that text, and pass it on too.\n")
-		b.Notes = append(b.Notes, said+": save it there as LICENSE, so that shares carry it")
+	if len(b.Licence) > 0 {
+		text = slices.Concat(b.Licence, []byte("\n\n"), text)
 	}
+	b.Licence = text
+}
+
+func licenceOfCard(folder string) []byte {
+	said := bases.CardLicence(folder)
+	switch {
+	case said == nil:
+		return nil
+	case said[0] == "apache-2.0":
+		return apache
+	}
+	for _, path := range bases.LicencesOnHub[said[0]] {
+		said = append(said, "https://huggingface.co/"+path)
+	}
+	return fmt.Appendf(nil, standIn, strings.Join(said, ", "))
+}
+
+// MissingLicence names a licence of the base whose text Licence lacks; "" if there is none.
+func (b *Base) MissingLicence() string {
+	if m := standInPattern.FindSubmatch(b.Licence); m != nil {
+		return string(m[1])
+	}
+	return ""
 }
 
 func (b *Base) saveLicence(folder string) error {

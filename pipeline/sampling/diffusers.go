@@ -40,7 +40,9 @@ func AddPipeline(share string, g *sampler.Generator, recipe *results.Recipe) (no
 		return nil, err
 	}
 	notes = []string{"The code that diffusers is to trust is in this folder's .py files."}
-	if len(b.Licence) > 0 {
+	if b.MissingLicence() != "" {
+		notes = append(notes, "The folder contains the base model. `"+bases.LicenceFile+"` names its licence, whose text you must pass on with the folder.")
+	} else if len(b.Licence) > 0 {
 		notes = append(notes, "The folder contains the base model, whose licence is in `"+bases.LicenceFile+"`.")
 	} else {
 		notes = append(notes, "The folder contains the base model, whose files name no licence.")

@@ -74,6 +74,7 @@ func (c *Client) Fetch(ctx context.Context, ref Ref, set FileSet) (Model, error)
 			return Model{}, fmt.Errorf("%s is not whole in the cache, and %w: elsewhere, run 'hf download %s --revision %s --local-dir FOLDER', bring that folder here and name it instead", ref, err, ref.Repo, ref.Revision)
 		}
 	}
+	c.addLicence(ctx, s)
 	weights := set.weights[slices.IndexFunc(set.weights, s.has)]
 	sum, err := s.weightsHash(weights)
 	if err == nil && !strings.HasPrefix(sum, ref.SHA256) {

@@ -31,22 +31,23 @@ const (
 
 var tokenizerFiles = []string{"added_tokens.json", "merges.txt", "special_tokens_map.json", "tokenizer.json", "tokenizer_config.json", "vocab.json"}
 
+// legalFiles have the licence, or name it.
+var legalFiles = []string{"LICENSE", "LICENSE.md", "LICENSE.txt", "LICENSE-MODEL", "LICENSE-BASE.txt", "NOTICE", "README.md"}
+
 // The kinds of model that a config may name.
 var (
 	// Base is a denoising network, alone or in a diffusers pipeline.
 	Base = FileSet{
 		Kind: "Base", weights: variants(weightsFile, "unet/"+weightsFile),
 		decisive: []string{schedulerFile, "scheduler/" + schedulerFile, "unet/" + schedulerFile, "dploda.json", "unet/dploda.json"},
-		optional: []string{
+		optional: append([]string{
 			"model_index.json", "encoder.safetensors", "public.safetensors", "unet/encoder.safetensors", "unet/public.safetensors",
-			// The licence, or the card that names it.
-			"LICENSE", "LICENSE.md", "LICENSE.txt", "LICENSE-MODEL", "LICENSE-BASE.txt", "NOTICE", "README.md",
-		},
+		}, legalFiles...),
 		parts: []string{"vae/", "vqvae/"},
 		text:  true,
 	}
 	// Autoencoder is one of diffusers, in a repository of its own.
-	Autoencoder = FileSet{Kind: "Autoencoder", weights: variants(weightsFile), optional: []string{"README.md"}}
+	Autoencoder = FileSet{Kind: "Autoencoder", weights: variants(weightsFile), optional: legalFiles}
 	// Transformer is a vision transformer of transformers, with the statistics of its pixels.
 	Transformer = FileSet{Kind: "Transformer", weights: variants("model.safetensors"), decisive: []string{"preprocessor_config.json"}}
 	// Encoder is a ResNet of timm. Its card names its licence.

@@ -100,6 +100,11 @@ func Run(ctx context.Context, spec *config.PretrainSpec, opts Options, obs watch
 	if err != nil {
 		return err
 	}
+	if a := spec.Autoencoder; a != nil && a.From != "" { // the base will contain it
+		if err := p.base.AddLicence(autoencoderFolder(spec, opts)); err != nil {
+			return err
+		}
+	}
 	if p.latents != nil {
 		if err := p.showReconstructions(ctx, opts.Out, obs); err != nil {
 			return err

@@ -23,7 +23,8 @@ const (
 type Hub struct {
 	*httptest.Server
 	Files    map[string][]byte
-	Token    string // that it demands, if any
+	Spaces   map[string][]byte // files outside the repository, by their paths
+	Token    string            // that it demands, if any
 	Requests atomic.Int64
 	// Fail, if set, returns the status with which a request fails, or 0.
 	Fail func(answer http.Header) int
@@ -62,6 +63,7 @@ func Start(t testing.TB, files map[string][]byte) *Hub {
 		w.Header().Set("Content-Length", fmt.Sprint(len(content)))
 		w.Write(content)
 	})
+	mux.HandleFunc("/spaces/", func(w http.ResponseWriter, r *http.Request) { w.Write(h.Spaces[r.URL.Path[1:]]) })
 	h.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h.Requests.Add(1)
 		if h.Fail != nil {
