@@ -21,19 +21,19 @@ var proved = map[string]string{
 	"empty_class":  "every class has at least one image. If there are segmentation masks or boxes, every category of them occurs at least once",
 	"unit_names":   "if the images are grouped, at most half of the classes that occur consist of a single unit. The same holds for the values of any further categorical label. The check does not read the names",
 	"grouping":     "if the owner grouped the images, the grouping has none of the gross faults that dploda knows, such as ten images under an id like \"NA\". It may still be wrong, or leave every image on its own",
-	"people":       "a search of file names, folders, tables and DICOM tags found none of the patterns that dploda knows for one person in several units. The search can miss such a person",
-	"copies":       "fewer than 10, or fewer than 1 in 500, of the images that the run used are exact copies of an image in another unit of the same split, and no image is in four units of one split. The same limit holds for files that are named like flipped or rotated copies. Few units were left out because their copies have other labels",
-	"masks":        "at most 5 % of the files look like segmentation masks, or else under a fifth look like photographs or scans. If the images come with masks or boxes, most of those have a plausible size and place",
+	"people":       "a search of file names, folders, tables, arrays and DICOM tags found none of the patterns that dploda knows for one person in several units. The search can miss such a person",
+	"copies":       "in each split, fewer than 10 of the images, or fewer than 1 in 500, are exact copies of an image in another unit, and no image is in four units. Single-colour images do not count, nor do whole units that count once with data.copies: once. Fewer than 10, or fewer than 1 in 500, are named like flipped or rotated copies. Fewer than 10 units, or fewer than 1 in 20, were left out because their copies have other labels. If the score is parallel, fewer than 10 test images, or fewer than 1 for every 20 training images, are copies of training images; without data.copies: once, for every 500",
+	"masks":        "at most 5 % of the files look like segmentation masks, or else under a fifth look like photographs or scans. Of the images that come with masks or boxes, at most half have mere specks, at most half are covered entirely, and not nearly all have them scattered over the top left quarter",
 	"scouts":       "by-products of a DICOM scan, such as positioning images (scout views) or dose reports, are at most 5 % of the files or all of them, unless the owner chose which to leave out",
 	"delta":        "the true number of units is less than 1/δ",
-	"noise":        "at least half of the classes have enough units that training at this ε can learn something from them, by dploda's rule of thumb",
+	"noise":        "where dploda has a rule of thumb for the run's method, that rule does not expect the noise to hide the median class. A joint run is judged by its nominal numbers alone",
 }
 
 // alwaysProved is the same for the checks that every run passes.
 var alwaysProved = map[string]string{
-	"files":    "every file was usable, or else the owner had chosen to skip unusable files. No conflicts were found, such as one file that is listed under two people",
+	"files":    "every file was usable, or else the owner had chosen to skip unusable files. No conflicts were found, such as one file that is listed under two people, or copies with other labels that are to count once under replace-one",
 	"capacity": "the units fit into the run's integer sums, which have room for a few times the nominal number, and often for 256 or more",
-	"overlap":  "as far as dploda's records show, no image was used under another privacy budget, and no person belongs to another cohort",
+	"overlap":  "as far as dploda's records show, no image was used under another privacy budget, no person belongs to another cohort, and no earlier unit was merged or split. Under add-remove adjacency, this run and each earlier one leave out the same of their common images as conflicting copies, unless neither samples its batches",
 }
 
 // NewChecks returns the Checks of a run that enforced some of those that a config can overrule.
