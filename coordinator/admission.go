@@ -8,6 +8,7 @@ import (
 
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/format/terminal"
 )
@@ -238,7 +239,7 @@ func (c *Coordinator) place(ctx context.Context, a ledger.Admit) (*placement, er
 }
 
 // findVersion compares the images with those of every domain. It refuses images of another domain, and units that
-// regroup earlier ones, without saying how many.
+// regroup earlier ones or conflict otherwise, without saying how many.
 //
 // Every run attaches a version of its own, under the run's id, even if the domain knows all its images. If a version
 // were attached only when an image came or went, the ledger, and the number of its entries in each statement, would
@@ -281,7 +282,7 @@ func (p *placement) findVersion(ctx context.Context, view ledger.View, c *Coordi
 		}
 	}
 	like, namesAndFlat := tags.Images(like), withinDomain(p.record.Units)
-	var earlier []tags.Record
+	var earlier, directed []tags.Record // the latter must agree with the run on whether a unit adds or removes
 	for _, d := range view.Domains {
 		first, cohort := domain.SplitCohort(d.Register.Domain)
 		for _, v := range d.Versions {
@@ -300,6 +301,9 @@ func (p *placement) findVersion(ctx context.Context, view ledger.View, c *Coordi
 				attached = true
 			case same && domain.Spends(view, v):
 				earlier = append(earlier, other)
+				if samples(p.admit) || slices.ContainsFunc(view.Runs, func(r ledger.RunView) bool { return r.Admit.Version == v && samples(r.Admit) }) {
+					directed = append(directed, other)
+				}
 			}
 		}
 	}
@@ -310,10 +314,19 @@ func (p *placement) findVersion(ctx context.Context, view ledger.View, c *Coordi
 	if moved := tags.Regrouped(earlier, p.record.Units); moved != nil && owner.Register.Unit == p.admit.Unit {
 		return p.store.Overlap(tags.ErrRegrouped, moved)
 	}
+	if changed := tags.ConflictChanged(directed, p.record.Units); changed != nil && o.Run.Adjacency == ledger.AddRemove {
+		return p.store.Overlap(tags.ErrConflictChanged, changed)
+	}
 	if p.admit.Version = own; !attached {
 		p.attach = &ledger.Attach{Domain: p.admit.Domain, Version: own}
 	}
 	return nil
+}
+
+// samples reports whether a run has steps that take only some units. Only these cost otherwise for an added unit than
+// for a removed one.
+func samples(a ledger.Admit) bool {
+	return slices.ContainsFunc(a.Phases, func(m plan.Mechanism) bool { return m.SampleRate() < 1 })
 }
 
 // record returns what the state folder is to keep of the run's images.

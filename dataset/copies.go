@@ -68,6 +68,29 @@ func Apart(train Dataset, trainUnits *Units, test Dataset, testUnits *Units) (_,
 	return trained, without(testUnits, ofTest, ofTrain)
 }
 
+// Conflicting returns the images, of the training set and of the test set, whose unit has the pixels of a training unit
+// and of none that is read. The units have been through WithoutCopies, and through Apart unless test is nil. One unit
+// more can take a unit from the training set only if it is then among these, and add one only if it is not.
+func Conflicting(train Dataset, trainUnits *Units, test Dataset, testUnits *Units) (images [2][]uint32) {
+	if trainUnits.withCopies == nil || trainUnits.withCopies.Len() == trainUnits.Len() {
+		return images
+	}
+	unread, ofTrain := map[digest]bool{}, trainUnits.withCopies.digests(train)
+	for _, own := range ofTrain {
+		unread[own.pixels] = true
+	}
+	for _, own := range trainUnits.digests(train) {
+		delete(unread, own.pixels)
+	}
+	among := func(u *Units, digests []unitDigest) *Units {
+		return u.Select(func(unit int) bool { return unread[digests[unit].pixels] })
+	}
+	if images[0] = among(trainUnits.withCopies, ofTrain).images; test != nil {
+		images[1] = among(testUnits.withCopies, testUnits.withCopies.digests(test)).images
+	}
+	return images
+}
+
 // keep is Select with all that is known of the grouping.
 func (u *Units) keep(accept func(unit int) bool) *Units {
 	kept, some := *u, u.Select(accept)

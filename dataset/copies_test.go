@@ -38,13 +38,18 @@ func TestOneUnitAmongCopiesChangesAtMostOne(t *testing.T) {
 		split    int
 		examples []example
 	}
-	read := func(units []unit) map[string]int {
+	// read also tells, for each unit, whether it is conflicting.
+	read := func(units []unit) (_ map[string]int, trained int, conflicting []bool) {
+		firstImage := make([]uint32, len(units))
 		var sets [2]Dataset
 		var distinct [2]*Units
 		for split := range sets {
 			pixels, labels, unitOf := []uint8{0, 0}, []uint16{0}, []uint32{0} // no set is empty
-			for _, u := range units {
+			for n, u := range units {
 				number := uint32(len(labels))
+				if u.split == split {
+					firstImage[n] = number
+				}
 				for _, e := range u.examples {
 					if u.split == split {
 						pixels, labels, unitOf = append(pixels, 0, uint8(e.shade)), append(labels, uint16(e.label)), append(unitOf, number)
@@ -74,7 +79,11 @@ func TestOneUnitAmongCopiesChangesAtMostOne(t *testing.T) {
 				all[fmt.Sprint(u)]++
 			}
 		}
-		return all
+		images := Conflicting(sets[0], distinct[0], sets[1], distinct[1])
+		for n, u := range units {
+			conflicting = append(conflicting, slices.Contains(images[u.split], firstImage[n]))
+		}
+		return all, distinct[0].Len(), conflicting
 	}
 	r, outcomes := rand.New(rand.NewPCG(1, 2)), map[int]bool{}
 	for range 1000 {
@@ -86,8 +95,12 @@ func TestOneUnitAmongCopiesChangesAtMostOne(t *testing.T) {
 			}
 		}
 		at := r.IntN(len(units))
-		change := read(units)
-		for u, n := range read(slices.Delete(slices.Clone(units), at, at+1)) {
+		change, with, conflicting := read(units)
+		before, without, _ := read(slices.Delete(slices.Clone(units), at, at+1))
+		if with != without && conflicting[at] != (with < without) {
+			t.Fatalf("unit %d of %v changes the training set by %d, and is conflicting: %t", at, units, with-without, conflicting[at])
+		}
+		for u, n := range before {
 			change[u] -= n
 		}
 		maps.DeleteFunc(change, func(_ string, n int) bool { return n == 0 })

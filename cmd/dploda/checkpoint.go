@@ -8,7 +8,9 @@ import (
 
 	"github.com/dploda/dploda/internal/cluster"
 	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/run/runner"
 	"github.com/dploda/dploda/internal/run/statedir"
+	"github.com/dploda/dploda/internal/run/statedir/salvage"
 )
 
 func newCheckpoint() *cobra.Command {
@@ -23,11 +25,11 @@ func newCheckpointList() *cobra.Command {
 // listing makes cmd print a state folder's checkpoints and, with verify, fail if none is whole or a run could not resume.
 func listing(cmd *cobra.Command, verify bool) *cobra.Command {
 	var f siteFlags
-	read := statedir.ListCheckpoints
-	if verify {
-		read = statedir.VerifyCheckpoints
-	}
 	cmd.Args, cmd.RunE = noArgs, func(cmd *cobra.Command, _ []string) error {
+		read := statedir.ListCheckpoints
+		if verify {
+			read = func(state string) (*salvage.Listing, error) { return runner.VerifyCheckpoints(cmd.Context(), state) }
+		}
 		list, err := read(f.state)
 		if err != nil {
 			return err
@@ -38,7 +40,7 @@ func listing(cmd *cobra.Command, verify bool) *cobra.Command {
 		case !list.Good():
 			return fmt.Errorf("no checkpoint is whole in %s", list.State)
 		case len(list.Obstacles) > 0:
-			return fmt.Errorf("a run could not resume from %s alone", list.State)
+			return fmt.Errorf("a run of %s could not resume", list.State)
 		}
 		return nil
 	}
@@ -66,9 +68,9 @@ func newCheckpointVerify() *cobra.Command {
 	return listing(&cobra.Command{
 		Use:   "verify",
 		Short: "Check that the runs of a state folder can resume; exit code 1 if not",
-		Long: `verify reads all that a run needs of a state folder that no run uses: the ledger, the
-checkpoints, the noised sums since, the run's secret and the tags of the images. It names
-what is missing or damaged. In a cluster, another coordinator may have that.`,
+		Long: `verify names what is missing or damaged in a state folder that no run uses, and in each
+unfinished run's folder, base and images, where the run last read them. In a cluster, another
+coordinator may have that.`,
 	}, true)
 }
 
@@ -80,7 +82,7 @@ func newCheckpointExport() *cobra.Command {
 		Short: "Pack the newest intact checkpoint into one private backup file",
 		Long: `export writes FILE, mode 0600: the newest whole checkpoint of a run, the ledger as of
 then, the last checkpoints of earlier phases, the tags of the images with their key,
-and the run's identity and tuned config. FILE is as private as the state folder; the run's
+and the run's identity, tuned config and lists of images. FILE is as private as the state folder; the run's
 secret is not in it. It works without the site's own ledger.`,
 		Args: oneArg("the file to write"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -141,7 +143,7 @@ sampling secret, RUN.key in each old state folder that can still be read, is you
 		},
 	}
 	f.register(cmd)
-	cmd.Flags().StringVar(&o.Run, "out", "", "a new run folder, which gets the run's identity and config")
+	cmd.Flags().StringVar(&o.Run, "out", "", "a new run folder, which gets the run's identity, config and lists")
 	cmd.Flags().BoolVar(&o.Newest, "newest", false, "the cluster made no newer checkpoint")
 	cmd.Flags().StringVar(&o.Lost, "lost-charges", "", "how many charges may have followed the checkpoint, or all")
 	cmd.Flags().StringVar(&o.Reason, "reason", "", "why it was restored; it stays in the ledger")

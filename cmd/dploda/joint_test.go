@@ -177,7 +177,7 @@ func TestTwoMachinesAndAClusterTrainOneModel(t *testing.T) {
 				t.Errorf("%s has another %s than north", h.name, file)
 			}
 		}
-		start(t, "ledger", "verify", h.path("run", "share", "privacy.json")).endsWith(0, "verified")
+		start(t, "ledger", "verify", h.path("run", "share", "privacy.json")).endsWith(0, "(?s)ok +SHA256SUMS .*as the ledger has it.*verified")
 		if text := string(read(t, h.path("run", "share", "PRIVACY.md"))); !strings.Contains(text, "statement of site "+h.name) || !strings.Contains(text, code) {
 			t.Errorf("the statement of %s does not name it and the code:\n%s", h.name, text)
 		}

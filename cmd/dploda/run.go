@@ -179,6 +179,7 @@ folder. Publish nothing else. Run it again to resume where it was stopped.`,
 
 // tuneForFolder downloads a config's models, and returns the config of the run in out and where its base lies.
 func (o output) tuneForFolder(cmd *cobra.Command, spec *config.RunSpec, out string) (_ *config.RunSpec, base string, err error) {
+	spec.Data.RecoverLists(filepath.Join(out, "private")) // where 'checkpoint restore' puts them
 	base = disk.Find(spec.Base, spec.Data.Beside)
 	if err := o.downloadForRun(cmd, &base, &spec.Evaluate); err != nil {
 		return nil, "", err

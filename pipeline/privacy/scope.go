@@ -2,6 +2,7 @@ package privacy
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
@@ -48,10 +49,7 @@ func threatModel(public bool, runs ...ledger.RunView) []string {
 	}
 	return append(lines,
 		"does not cover runs on edited copies of these images. Within one record of runs, dploda limits the total ε that is spent on an image. But it recognises the image only by its exact pixels. A scaled, cropped or re-encoded copy could escape that limit, and so could another image of the same person",
-		"assumes that a person is at most one unit in each run of the data domain. dploda refuses a run that merges or splits the units of images that it recognises, "+
-			"though it can check that only in part against runs that did not record whose each image is",
-		"does not cover one case of exact copies. With data.copies: once, a run leaves out copies that have different labels, or lie in both splits. "+
-			"For one such copy alone, this run's ε is proved, but not the budget of several runs with sampled batches",
+		"assumes that a person is at most one unit in each run of the data domain. dploda refuses a run that merges or splits the units of images that it recognises from a run whose units it has recorded",
 		"covers whether a person has withdrawn. No step reads a person whose withdrawal was recorded before the run began or was resumed, and this statement never says whether there was one",
 		"does not hide that the images passed the input checks, because a run starts only if they do")
 }
@@ -77,4 +75,14 @@ func BaseUnseen(earlier []string) string {
 		line += " except in the earlier runs that this statement names"
 	}
 	return line + ". dploda cannot check that"
+}
+
+// AssumeOfEarlier adds what dploda could not enforce against some runs of the domain, since it has no record of their units.
+func (s *Statement) AssumeOfEarlier(runs []string) {
+	if len(runs) == 0 {
+		return
+	}
+	s.Describe("", "assumes, for the budget of the data domain, that these runs took their images as its other runs did: "+strings.Join(runs, ", ")+
+		". They must have grouped them into the same units, and left out the same ones as conflicting copies. "+
+		"dploda has no record of their units, and could compare at most the units' names and number. This run's own ε does not depend on it")
 }

@@ -33,8 +33,9 @@ func TestTheStatementSaysOnlyWhatIsTrue(t *testing.T) {
 	all := new(config.Data).EnforcedChecks()
 	type facts struct {
 		*Statement
-		run    *ledger.RunView
-		public *bool
+		run        *ledger.RunView
+		public     *bool
+		unrecorded *[]string
 	}
 	for _, c := range []struct {
 		change        func(f facts)
@@ -51,13 +52,16 @@ func TestTheStatementSaysOnlyWhatIsTrue(t *testing.T) {
 		{func(f facts) { f.Checks.TestImages = true }, "no separate test set", "and the owner's test set"},
 		{func(f facts) { f.FileList.InLedger = false }, "The ledger also has the hash", "could not record"},
 		{func(f facts) { f.EarlierAdapters = []string{"run 1"} }, "has not seen the private images. ", "except in the earlier runs"},
+		{func(f facts) { *f.unrecorded = []string{"0a", "0b"} }, "only if they do.\n- It holds only", "as its other runs did: 0a, 0b"},
 		{func(f facts) { f.Settings.Prompts = []string{"a scan of Mr X"} }, "\"a\"\n    colour", `prompts:    "a scan of Mr X"`},
 	} {
 		run, _ := m.Run(id)
-		f := facts{testStatement(t), &run, new(bool)}
+		f := facts{testStatement(t), &run, new(bool), new([]string)}
 		f.Checks, f.FileList, f.Settings = NewChecks(all), NewFileList(true), &Settings{ClassNames: []string{"a"}}
 		says := func() (before, after bool) {
-			f.OtherUses, f.ThreatModel = usesOf(run, *f.public), append(threatModel(*f.public, run), BaseUnseen(f.EarlierAdapters))
+			f.OtherUses, f.ThreatModel = usesOf(run, *f.public), threatModel(*f.public, run)
+			f.AssumeOfEarlier(*f.unrecorded)
+			f.Describe("", BaseUnseen(f.EarlierAdapters))
 			text, err := f.Markdown()
 			must(t, err)
 			return strings.Contains(string(text), c.before), strings.Contains(string(text), c.after)

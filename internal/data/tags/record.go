@@ -51,6 +51,7 @@ const (
 	beginsUnit = 1 << iota
 	isName
 	isFlat
+	isConflicting // beside beginsUnit
 )
 
 // encode writes the magic, the version, the number of tags in eight bytes, the
@@ -76,7 +77,9 @@ func encode(key []byte, version [16]byte, r Record) []byte {
 				b[len(b)-1] = isFlat
 			}
 		}
-		b[firstFlags] |= beginsUnit
+		if b[firstFlags] |= beginsUnit; u.Conflicting {
+			b[firstFlags] |= isConflicting
+		}
 	}
 	b = append(b, r.Settings...)
 	b = append(b, make([]byte, (block-(len(b)+sha256.Size)%block)%block)...)
@@ -124,7 +127,7 @@ func decodeUnits(entries []byte) (units []Unit) {
 	for entry := range slices.Chunk(entries, Size+1) {
 		flags := entry[Size]
 		if flags&beginsUnit != 0 || units == nil {
-			units = append(units, Unit{})
+			units = append(units, Unit{Conflicting: flags&isConflicting != 0})
 		}
 		if u := &units[len(units)-1]; flags&isName != 0 && Tag(entry) != (Tag{}) {
 			u.Name = Tag(entry)

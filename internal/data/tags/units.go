@@ -11,6 +11,8 @@ import (
 type Unit struct {
 	Name   Tag // from OfName; zero if the data give the unit none
 	Images []Image
+	// Conflicting says that the run trains on none of the unit's exact copies, because they contradict each other.
+	Conflicting bool
 }
 
 // Image is what tags tell of one image. A Record keeps only Stored and Flat.

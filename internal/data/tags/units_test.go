@@ -15,10 +15,12 @@ func imageOf(letter rune) Image {
 	return Image{Stored: Tag(sum[:]), Flat: letter == '_'}
 }
 
-// unitsOf reads "ann:ab cd" as the unit ann with the images a and b, and one without a name. The image _ is flat.
+// unitsOf reads "ann:ab cd" as the unit ann with the images a and b, and one without a name. The image _ is flat,
+// and a unit that ends in ! is conflicting.
 func unitsOf(text string) (units []Unit) {
 	for field := range strings.FieldsSeq(text) {
 		var u Unit
+		field, u.Conflicting = strings.CutSuffix(field, "!")
 		if name, images, named := strings.Cut(field, ":"); named {
 			u.Name, field = OfName(nil, name), images
 		}
@@ -83,6 +85,30 @@ func TestAnImageKeepsItsUnit(t *testing.T) {
 	turned[0].Images[0].Likenesses = []Tag{imageOf('a').Stored}
 	if Regrouped(recordsOf("ab cd"), turned) == nil {
 		t.Error("an image that was turned has changed its unit")
+	}
+}
+
+func TestAConflictStaysOne(t *testing.T) {
+	for name, c := range map[string]struct {
+		earlier, now string
+		refused      bool
+	}{
+		"the same":                 {"a! a! b", "a! a! b c", false},
+		"both copies are gone":     {"a! a! b", "b", false},
+		"a conflict of new images": {"b", "a! a! b", false},
+		"a copy in a set unread":   {"a! a! a", "a! a! a", false},
+		"a test card of theirs":    {"at! at! bt", "bt", false},
+		"one copy is gone":         {"a! a! b", "a b", true},
+		"a copy has come":          {"a b", "a! a! b", true},
+		"in the first of two runs": {"a! a!|b", "a b", true},
+		"known by name":            {"A:a! B:a!", "A:c", true},
+		"renamed and grown":        {"A:a! B:a!", "X:ac", true},
+		"all of its images shared": {"ab! ab! at bt", "ab at bt", true},
+		"stored without units":     {"?a", "a! a!", false}, // the statement then says so
+	} {
+		if got := ConflictChanged(recordsOf(c.earlier), unitsOf(c.now)); (got != nil) != c.refused {
+			t.Errorf("%s: %q after %q concerns %d images", name, c.now, c.earlier, len(got))
+		}
 	}
 }
 

@@ -100,6 +100,17 @@ func New(path string) (*Folder, error) {
 	return f, nil
 }
 
+// Peek returns a run's folder for reading. It takes no lock, and is not to be closed.
+func Peek(path string) (*Folder, error) {
+	f := &Folder{path: path}
+	content, err := os.ReadFile(f.Path(identityFile))
+	if err != nil {
+		return nil, fmt.Errorf("the run's folder cannot be read: %w", err)
+	}
+	_, err = ConfigHash(f.Path(identityFile), content)
+	return f, err
+}
+
 // refuseForeign keeps the run's files out of a folder with other content.
 func refuseForeign(path string) error {
 	entries, err := disk.Entries(path)

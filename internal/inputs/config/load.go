@@ -18,6 +18,8 @@ import (
 
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/parser"
+
+	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // MaxFile bounds a config file, in bytes.
@@ -66,6 +68,18 @@ func (d *Data) PlaceBeside(folder string) {
 		whole, err := filepath.Abs(filepath.Join(folder, *list))
 		if _, missing := os.Stat(whole); err == nil && missing == nil {
 			*list = whole
+		}
+	}
+}
+
+// RecoverLists takes a manifest or a cohort's list that is missing from a folder that has one of its name.
+func (d *Data) RecoverLists(folder string) {
+	for _, list := range []*string{&d.Manifest, &d.Cohort} {
+		if *list == "" || disk.Exists(*list) {
+			continue
+		}
+		if kept, err := disk.Abs(filepath.Join(folder, filepath.Base(*list))); err == nil && disk.Exists(kept) {
+			*list = kept
 		}
 	}
 }

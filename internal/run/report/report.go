@@ -33,6 +33,8 @@ type Run struct {
 	Identity rundir.Identity
 	// Recorded says that the ledger will record the hash of the list of files.
 	Recorded bool
+	// Unrecorded are the runs of its data domain against which admission could not check in full.
+	Unrecorded []string
 }
 
 // New holds what is known before anything is judged.
@@ -151,6 +153,7 @@ func (r *Run) WriteStatement(g *sampler.Generator, retaken []string) (*privacy.S
 	}
 	s.Settings = r.declaredPublic()
 	s.Checks = r.checks()
+	s.AssumeOfEarlier(r.Unrecorded)
 	s.FileList = privacy.NewFileList(r.Recorded)
 	if r.Spec.Sites == nil {
 		s.DeclaredSize = r.Spec.Data.NominalSize

@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/run/keystore"
+	"github.com/dploda/dploda/internal/run/statedir"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 
@@ -36,6 +37,14 @@ type ledgerReader interface {
 	// retaken returns the device types on which a step was computed although its Plan named others. The
 	// ledger learns of such a change only from the next Plan, and a run's last step has no next Plan.
 	retaken() []string
+	// unrecorded is statedir.Unrecorded for the run's data domain.
+	unrecorded(ledger.View) []string
+}
+
+func (p *prepared) unrecorded(view ledger.View) []string {
+	state, _ := p.opts.stateDir(p.Spec) // without one, any ledger of this machine may have the tags
+	run, _ := view.Run(p.runID())
+	return statedir.Unrecorded(state, view, run.Admit.Domain)
 }
 
 // admitted is a coordinator whose ledger knows the run.
@@ -98,6 +107,9 @@ func openCoordinator(
 	if err == nil {
 		err = p.folder.MarkDone(rundir.MarkAdmitted)
 	}
+	if err == nil {
+		err = keepPlaces(p, state)
+	}
 	if err != nil {
 		opened.close()
 		return nil, err
@@ -131,7 +143,9 @@ func ledgerIdentity(p *prepared) (coordinator.RunIdentity, error) {
 		Tags:       func(key []byte) ([]tags.Tag, error) { return dataset.Tags(key, p.allImages()...) },
 		Likenesses: func(key []byte) ([]tags.Tag, error) { return dataset.Likenesses(key, p.allImages()...) },
 		Units: func(key []byte, likenesses bool) ([]tags.Unit, error) {
-			return p.source.Reader.TagUnits(p.Spec.Data, p.opts.Data, key, likenesses, p.allImages()...)
+			units, err := p.source.Reader.TagUnits(p.Spec.Data, p.opts.Data, key, likenesses, p.allImages()...)
+			p.data.MarkConflicting(units)
+			return units, err
 		},
 	}, nil
 }

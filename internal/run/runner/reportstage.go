@@ -51,6 +51,7 @@ func writeReport(ctx context.Context, w workspace, d *dispatcher, in reportInput
 	}
 	out := &report.Run{Plan: planOf(w, s), Folder: w.folder, ID: in.id, Ledger: view, TestMode: w.testMode, Identity: *in.identity}
 	if !w.testMode {
+		out.Unrecorded = in.ledger.unrecorded(view)
 		if out.Recorded, err = in.recorder.canRecord(ctx); err != nil {
 			return nil, err
 		}

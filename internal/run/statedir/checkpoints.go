@@ -14,6 +14,8 @@ import (
 	"github.com/dploda/dploda/internal/format/jsonfile"
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/run/statedir/salvage"
 	"github.com/dploda/dploda/internal/system/disk"
 )
@@ -105,7 +107,7 @@ func (f *CheckpointFile) Text() string {
 	for _, n := range f.Notes {
 		fmt.Fprintf(&b, "note: %s\n", n)
 	}
-	b.WriteString("It is private: it holds keyed hashes of the images with their key. It holds no run secret.\n")
+	b.WriteString("It is private: it holds keyed hashes of the images with their key, and init's lists of them. It holds no run secret.\n")
 	return terminal.Harmless(b.String())
 }
 
@@ -140,6 +142,7 @@ func ExportCheckpoint(o CheckpointExport) (*CheckpointFile, error) {
 	if b.Identity == nil || b.Config == nil {
 		notes = append(notes, "it lacks the run folder's private/identity.json or config.yaml, which resuming needs: export again, with that folder as --run")
 	}
+	notes = append(notes, packLists(b, l.State)...)
 	content, err := b.Encode()
 	if err != nil {
 		return nil, err
@@ -149,6 +152,29 @@ func ExportCheckpoint(o CheckpointExport) (*CheckpointFile, error) {
 	}
 	p := b.Checkpoint.Position
 	return &CheckpointFile{o.Out, p.Run, p.Phase, p.Commits, p.Charges, b.About.Follow, append([]string{}, notes...)}, nil
+}
+
+// packLists adds the lists of images that init wrote for the run, and returns a note on each that it cannot read. The
+// state folder has no copy of them, so that a person's files can be erased.
+func packLists(b *salvage.Bundle, state string) (notes []string) {
+	at, _ := salvage.ReadPlaces(state, b.Run().Admit.Run) // the config has places too
+	if spec, err := config.ParseRun(rundir.ConfigFile, b.Config, nil); err == nil {
+		at.Manifest, at.Cohort = cmp.Or(at.Manifest, spec.Data.Manifest), cmp.Or(at.Cohort, spec.Data.Cohort)
+	}
+	b.Lists = map[string][]byte{}
+	for _, list := range []string{at.Manifest, at.Cohort} {
+		if list == "" {
+			continue
+		}
+		for _, path := range append(inputs.EarlierManifests(list), list) { // init may have written it again since
+			if content, err := os.ReadFile(path); err == nil {
+				b.Lists[filepath.Base(path)] = content
+			} else {
+				notes = append(notes, fmt.Sprintf("it lacks a list of images, which resuming needs (%v): bring that back and export again, or back it up yourself", err))
+			}
+		}
+	}
+	return notes
 }
 
 // ReadIdentity returns private/identity.json of a run folder, and the run's id.
@@ -175,7 +201,7 @@ func BackUpRun(state, folder string, run ledger.RunID) error {
 type CheckpointRestore struct {
 	File   string
 	State  string // a new state folder
-	Run    string // a new run folder, "" for none: it gets the run's identity and config
+	Run    string // a new run folder, "" for none: it gets the run's identity, config and lists
 	Newest bool   // the cluster made no newer checkpoint
 	Lost   string // a number of charges or "all"; "" with Newest
 	Reason string
@@ -287,6 +313,9 @@ func restoreRunFolder(path string, b *salvage.Bundle) error {
 	defer f.Close()
 	if b.Config != nil {
 		err = f.Reconfigure(b.Config)
+	}
+	for name, content := range b.Lists {
+		err = cmp.Or(err, f.WriteFile(filepath.Join("private", name), content))
 	}
 	if run := b.Run().Admit; err == nil && !run.TestMode { // in test mode the hash covers the seed, which only the run knows
 		err = f.Bind(run.Spec.String())

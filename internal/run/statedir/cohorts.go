@@ -106,3 +106,20 @@ func (d *DomainWithCohorts) rows(t *terminal.Table) {
 			d.Domain.Domain, 1+len(d.Later), each.Epsilon, d.Delta, privacy.UpTo(6, each.EpsilonSpent))
 	}
 }
+
+// Unrecorded returns the runs that spend from a cohort, and of which a state folder does not tell whose each image is. It
+// returns none if only one run spends.
+func Unrecorded(state string, view ledger.View, cohort string) (ids []string) {
+	runs := slices.DeleteFunc(slices.Clone(view.Runs), func(r ledger.RunView) bool {
+		return r.Admit.Domain != cohort || !domain.Spends(view, r.Admit.Version)
+	})
+	if len(runs) < 2 {
+		return nil
+	}
+	for _, r := range runs {
+		if stored, err := ReadTags(state, []ledger.VersionID{r.Admit.Version}); err != nil || stored.Of[r.Admit.Version].Units == nil {
+			ids = append(ids, r.Admit.Run.String())
+		}
+	}
+	return ids
+}

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/data/tags"
@@ -83,6 +84,26 @@ func (s Source) open() (*Data, error) {
 func (d *Data) setApart() {
 	if d.apart {
 		d.Train.Units, d.Scored.Units = dataset.Apart(d.Train.Images, d.Train.Units, d.Scored.Images, d.Scored.Units)
+	}
+}
+
+// MarkConflicting sets tags.Unit.Conflicting in the units of these data.
+func (d *Data) MarkConflicting(units []tags.Unit) {
+	if len(units) == 0 {
+		return
+	}
+	var test Set
+	if d.apart {
+		test = *d.Scored
+	}
+	conflicting := map[[2]int]bool{}
+	for set, images := range dataset.Conflicting(d.Train.Images, d.Train.Units, test.Images, test.Units) {
+		for _, i := range images {
+			conflicting[[2]int{set, int(i)}] = true
+		}
+	}
+	for n, u := range units {
+		units[n].Conflicting = slices.ContainsFunc(u.Images, func(i tags.Image) bool { return conflicting[[2]int{i.Set, i.Index}] })
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/format/jsonfile"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
@@ -32,6 +33,7 @@ const (
 	keySection        = "site.key"
 	identitySection   = "identity.json"
 	withdrawnSection  = "withdrawn" // JSON
+	listsSection      = "lists"     // JSON
 	configSection     = "config.yaml"
 	earlierPrefix     = "earlier/"
 	tagsPrefix        = "tags/"
@@ -50,6 +52,7 @@ type Bundle struct {
 	Tags       map[ledger.VersionID][]byte // files
 	Joint      map[string][]byte           // by their endings, those of jointFiles that the state folder had
 	Withdrawn  map[string][]byte           // the files that record withdrawn patients, by their paths
+	Lists      map[string][]byte           // init's manifest and list of a cohort, by their files' names
 	RunFiles
 }
 
@@ -100,13 +103,14 @@ func (b *Bundle) Encode() ([]byte, error) {
 	for _, v := range slices.SortedFunc(maps.Keys(b.Tags), func(x, y ledger.VersionID) int { return bytes.Compare(x[:], y[:]) }) {
 		sections = append(sections, checkpoint.Section{Name: tagsPrefix + v.String(), Data: b.Tags[v]})
 	}
-	if b.Withdrawn != nil { // in one section, since a file has few
-		withdrawn, err := json.Marshal(b.Withdrawn)
-		if err != nil {
-			return nil, err
+	addFiles := func(name string, files map[string][]byte) { // in one section, since a file has few
+		if len(files) > 0 {
+			content, _ := json.Marshal(files) // texts and bytes: never fails
+			sections = append(sections, checkpoint.Section{Name: name, Data: content})
 		}
-		sections = append(sections, checkpoint.Section{Name: withdrawnSection, Data: withdrawn})
 	}
+	addFiles(withdrawnSection, b.Withdrawn)
+	addFiles(listsSection, b.Lists)
 	if b.Identity != nil {
 		sections = append(sections, checkpoint.Section{Name: identitySection, Data: b.Identity})
 	}
@@ -182,6 +186,8 @@ func (b *Bundle) take(s checkpoint.Section) (err error) {
 		b.Identity = s.Data
 	case s.Name == withdrawnSection:
 		err = jsonfile.DecodeStrict(s.Data, &b.Withdrawn)
+	case s.Name == listsSection:
+		err = jsonfile.DecodeStrict(s.Data, &b.Lists)
 	case s.Name == configSection:
 		b.Config = s.Data
 	case tagged:
@@ -242,6 +248,11 @@ func (b *Bundle) check() (err error) {
 	for name := range b.Withdrawn {
 		if !tags.IsWithdrawal(name) || !filepath.IsLocal(name) || b.SiteKey == nil {
 			return errors.New("the exported checkpoint has a withdrawal of an impossible name, or lacks its key")
+		}
+	}
+	for name := range b.Lists {
+		if filepath.Base(name) != name || !strings.HasSuffix(name, config.ManifestEnding) {
+			return errors.New("the exported checkpoint has a list of images of an impossible name")
 		}
 	}
 	for _, v := range versions(b.View) {

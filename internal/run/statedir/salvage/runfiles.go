@@ -22,7 +22,8 @@ func ReadRunFiles(folder string) (RunFiles, error) {
 	return RunFiles{identity, config}, errors.Join(err1, err2)
 }
 
-func backupFolder(state, run string) string { return filepath.Join(state, "backups", run) }
+// BackupFolder is where a state folder keeps the copies of a run's files.
+func BackupFolder(state, run string) string { return filepath.Join(state, "backups", run) }
 
 // BackUp copies the files into a state folder, so that an export needs no run folder.
 func (f RunFiles) BackUp(state string, run ledger.RunID) error {
@@ -30,7 +31,7 @@ func (f RunFiles) BackUp(state string, run ledger.RunID) error {
 		if content == nil {
 			continue
 		}
-		path := filepath.Join(backupFolder(state, run.String()), name)
+		path := filepath.Join(BackupFolder(state, run.String()), name)
 		if err := errors.Join(checkpoint.MakeDirectory(filepath.Dir(path)), checkpoint.WriteFile(path, content)); err != nil {
 			return err
 		}
@@ -44,5 +45,5 @@ func (l *Listing) runFiles(run string) (RunFiles, error) {
 	if err != nil || files.Identity != nil {
 		return files, err
 	}
-	return ReadRunFiles(backupFolder(l.State, run))
+	return ReadRunFiles(BackupFolder(l.State, run))
 }

@@ -194,7 +194,7 @@ func TestABundleJoinsAContinuedCheckpointToItsBase(t *testing.T) {
 func TestARestoredSiteKeepsItsOtherFiles(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
-	files := []string{jointPath("", c.run.String(), "withdrawal"), "domains/0a.withdrawn", filepath.Join(backupFolder("", c.run.String()), "private/identity.json"), filepath.Join(backupFolder("", c.run.String()), "config.yaml")}
+	files := []string{jointPath("", c.run.String(), "withdrawal"), "domains/0a.withdrawn", filepath.Join(BackupFolder("", c.run.String()), "private/identity.json"), filepath.Join(BackupFolder("", c.run.String()), "config.yaml")}
 	for _, name := range files {
 		path := filepath.Join(c.state, name)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(name), 0o600)); err != nil {
