@@ -33,7 +33,6 @@ func (t *arm64) emit() {
 	t.int8s()
 	t.flats()
 	t.gradients()
-	t.peaks()
 }
 
 func (t *arm64) text() []byte { return append([]byte(fileHead), t.body.Bytes()...) }

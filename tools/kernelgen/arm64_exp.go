@@ -116,25 +116,6 @@ func (t *arm64) tanhPlanes() {
 			p.put(x, dPixel, off)
 		}, nil
 	}})
-	backward := func(op, name string, add bool) {
-		t.plane(neonStream{op: op, name: name, size: 4, open: func(p *neonPlane) (func(u, off int), func()) {
-			one, y, a := p.fixed(expConstants["one"]), p.wide(), p.wide()
-			return func(_, off int) {
-				p.get(xPixel, off, y)
-				p.do("fmul", y, y, y)
-				p.do("fsub", y, one, y)
-				p.get(yPixel, off, a)
-				p.do("fmul", y, a, y)
-				if add {
-					p.get(dPixel, off, a)
-					p.do("fadd", y, a, y)
-				}
-				p.put(y, dPixel, off)
-			}, nil
-		}})
-	}
-	backward("opTanhBackward", "tanhBackward", false)
-	backward("opTanhBackwardAdd", "tanhBackwardAdd", true)
 }
 
 // softmax works on one row, eight lanes at a time: R1 and R2 address it in dst

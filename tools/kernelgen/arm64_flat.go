@@ -39,120 +39,12 @@ func (t *arm64) flat(f neonFlat) {
 // flats writes the kernels by the steps of flatPortable.
 func (t *arm64) flats() {
 	const dst, x, y, z = "R1", "R2", "R3", "R4"
-	t.flat(neonFlat{"opCombine", "combine", 2, func(g *group, s []vec) (one, finish func()) {
-		a, b := g.wide(), g.wide()
-		return func() {
-			g.get(x, 0, a)
-			g.get(y, 0, b)
-			g.do("fmul", a, a, s[0])
-			g.do("fmul", b, b, s[1])
-			g.do("fadd", a, a, b)
-			g.put(a, dst, 0)
-		}, nil
-	}})
-	t.flat(neonFlat{"opAddScaled", "addScaled", 1, func(g *group, s []vec) (one, finish func()) {
-		a, b := g.wide(), g.wide()
-		return func() {
-			g.get(dst, 0, a)
-			g.get(x, 0, b)
-			g.do("fmul", b, b, s[0])
-			g.do("fadd", a, a, b)
-			g.put(a, dst, 0)
-		}, nil
-	}})
-	t.flat(neonFlat{"opDivideDifference", "divideDifference", 2, func(g *group, s []vec) (one, finish func()) {
-		a, b := g.wide(), g.wide()
-		return func() {
-			g.get(x, 0, a)
-			g.get(y, 0, b)
-			g.do("fmul", b, b, s[0])
-			g.do("fsub", a, a, b)
-			g.do("fdiv", a, a, s[1])
-			g.put(a, dst, 0)
-		}, nil
-	}})
-	t.flat(neonFlat{"opMultiply", "multiply", 0, func(g *group, _ []vec) (one, finish func()) {
-		a, b := g.wide(), g.wide()
-		return func() {
-			g.get(x, 0, a)
-			g.get(y, 0, b)
-			g.do("fmul", a, a, b)
-			g.put(a, dst, 0)
-		}, nil
-	}})
-	t.flat(neonFlat{"opAddMultiplied", "addMultiplied", 0, func(g *group, _ []vec) (one, finish func()) {
-		a, b := g.wide(), g.wide()
-		return func() {
-			g.get(x, 0, a)
-			g.get(y, 0, b)
-			g.do("fmul", a, a, b)
-			g.get(dst, 0, b)
-			g.do("fadd", a, a, b)
-			g.put(a, dst, 0)
-		}, nil
-	}})
-	t.flat(neonFlat{"opMultiplySign", "multiplySign", 1, func(g *group, s []vec) (one, finish func()) {
-		a, b := g.wide(), g.wide()
-		return func() {
-			g.get(x, 0, a)
-			g.get(y, 0, b)
-			g.do("and", b, b, s[0])
-			g.do("eor", a, a, b)
-			g.put(a, dst, 0)
-		}, nil
-	}})
-	t.flat(neonFlat{"opMultiplyAbs", "multiplyAbs", 1, func(g *group, s []vec) (one, finish func()) {
-		a, b := g.wide(), g.wide()
-		return func() {
-			g.get(dst, 0, a)
-			g.get(y, 0, b)
-			g.do("fmul", a, a, b)
-			g.put(a, dst, 0)
-			g.do("and", b, a, s[0])
-			g.do("eor", a, a, b)
-			g.put(a, x, 0)
-		}, nil
-	}})
-	t.flat(neonFlat{"opAbsBackward", "absBackward", 2, func(g *group, s []vec) (one, finish func()) {
-		a, b, c := g.wide(), g.wide(), g.wide()
-		return func() {
-			g.get(y, 0, a)
-			g.get(z, 0, c)
-			g.do("fadd", a, a, s[1])
-			g.do("and", b, c, s[0])
-			g.do("eor", a, a, b)
-			g.get(dst, 0, b)
-			g.do("fadd", a, a, b)
-			g.put(a, dst, 0)
-			g.do("fmul", a, a, c)
-			g.get(x, 0, b)
-			g.do("fadd", a, a, b)
-			g.put(a, x, 0)
-		}, nil
-	}})
-	t.flat(neonFlat{"opAddProducts", "addProducts", 0, func(g *group, _ []vec) (one, finish func()) {
-		a, b, c := g.wide(), g.wide(), g.wide()
-		return func() {
-			g.get(dst, 0, a)
-			g.get(x, 0, b)
-			g.do("fmul", a, a, b)
-			g.get(y, 0, b)
-			g.get(z, 0, c)
-			g.do("fmul", b, b, c)
-			g.do("fadd", a, a, b)
-			g.put(a, dst, 0)
-		}, nil
-	}})
-	t.flat(neonFlat{"opInverseSqrt", "inverseSqrt", 2, func(g *group, s []vec) (one, finish func()) {
-		a := g.wide()
-		return func() {
-			g.get(x, 0, a)
-			g.do("fadd", a, a, s[1])
-			g.do("fsqrt", a, a)
-			g.do("fdiv", a, s[0], a)
-			g.put(a, dst, 0)
-		}, nil
-	}})
+	for _, f := range flatFormulas {
+		t.flat(neonFlat{f.op(), f.name, f.scalars(), func(g *group, s []vec) (one, finish func()) {
+			element := g.elements(f, s, dst, x, y, z)
+			return func() { element(0) }, nil
+		}})
+	}
 	// A NaN stays in FMAX and FMIN, and a bit of numbers is lost.
 	t.flat(neonFlat{"opClamp", "clamp", 2, func(g *group, s []vec) (one, finish func()) {
 		a, equal, numbers := g.wide(), g.wide(), g.wide()
@@ -197,44 +89,6 @@ func (t *arm64) flats() {
 			g.put(a, dst, 0)
 		}, func() { g.findCleared(always) }
 	}})
-	// adam writes a step of Adam whose denominator is made of the
-	// bias-corrected second moment.
-	adam := func(op, name string, denominator func(g *group, s []vec, v vec)) {
-		t.flat(neonFlat{op, name, 10, func(g *group, s []vec) (one, finish func()) {
-			gradient, m, v, p := g.wide(), g.wide(), g.wide(), g.wide()
-			return func() {
-				g.get(z, 0, gradient)
-				g.get(x, 0, m)
-				g.get(y, 0, v)
-				g.do("fmul", m, m, s[0])
-				g.do("fmul", p, gradient, s[1])
-				g.do("fadd", m, m, p)
-				g.put(m, x, 0)
-				g.do("fmul", v, v, s[2])
-				g.do("fmul", gradient, gradient, gradient)
-				g.do("fmul", p, gradient, s[3])
-				g.do("fadd", v, v, p)
-				g.put(v, y, 0)
-				g.do("fdiv", v, v, s[5])
-				denominator(g, s, v)
-				g.do("fmul", m, m, s[4])
-				g.do("fdiv", m, m, v)
-				g.get(dst, 0, p)
-				g.do("fmul", p, p, s[6])
-				g.do("fsub", p, p, m)
-				g.put(p, dst, 0)
-			}, nil
-		}})
-	}
-	adam("opAdam", "adam", func(g *group, s []vec, v vec) {
-		g.do("fsqrt", v, v)
-		g.do("fadd", v, v, s[7])
-	})
-	adam("opAdamNoise", "adamNoise", func(g *group, s []vec, v vec) {
-		g.do("fsub", v, v, s[8])
-		g.do("fmax", v, v, s[9])
-		g.do("fsqrt", v, v)
-	})
 }
 
 // findCleared reports whether a bit of four registers is clear.

@@ -119,12 +119,12 @@ func (t *arm64) plane(s neonStream) {
 }
 
 func (t *arm64) planes() {
-	t.simplePlanes()
+	t.formulaPlanes()
+	t.reluPlanes()
 	t.siluPlanes()
 	t.siluBase2Planes()
 	t.tanhPlanes()
 	t.geluPlanes()
-	t.normPlanes()
 	t.reductions()
 	t.quads()
 	t.softmax()
@@ -145,101 +145,43 @@ func (p *neonPlane) vectors(from, n int) []vec {
 	return v
 }
 
-func (t *arm64) simplePlanes() {
-	// elementwise writes a kernel that stores x, which of makes of the pixel at off
-	// and the vectors v, with a free.
-	elementwise := func(op, name string, vectors int, of func(p *neonPlane, v []vec, x, a vec, off int)) {
+func (t *arm64) reluPlanes() {
+	// elementwise writes a kernel that stores x, which of makes of the pixel at off, with a free.
+	elementwise := func(op, name string, of func(p *neonPlane, x, a vec, off int)) {
 		t.plane(neonStream{op: op, name: name, size: 4, open: func(p *neonPlane) (func(u, off int), func()) {
-			v, x, a := p.vectors(0, vectors), p.wide(), p.wide()
+			x, a := p.wide(), p.wide()
 			return func(_, off int) {
-				of(p, v, x, a, off)
+				of(p, x, a, off)
 				p.put(x, dPixel, off)
 			}, nil
 		}})
 	}
-	elementwise("opCopy", "copy", 0, func(p *neonPlane, v []vec, x, a vec, off int) { p.get(xPixel, off, x) })
-	elementwise("opFill", "fill", 1, func(p *neonPlane, v []vec, x, a vec, off int) { p.do("mov", x, v[0]) })
-	elementwise("opAdd", "add", 0, func(p *neonPlane, v []vec, x, a vec, off int) {
-		p.get(xPixel, off, x)
-		p.get(yPixel, off, a)
-		p.do("fadd", x, x, a)
-	})
-	elementwise("opAxpy", "axpy", 1, func(p *neonPlane, v []vec, x, a vec, off int) {
-		p.get(dPixel, off, x)
-		p.get(xPixel, off, a)
-		p.do("fmla", x, a, v[0])
-	})
-	elementwise("opScale", "scale", 1, func(p *neonPlane, v []vec, x, a vec, off int) {
-		p.get(xPixel, off, x)
-		p.do("fmul", x, x, v[0])
-	})
-	elementwise("opAddVector", "addVector", 1, func(p *neonPlane, v []vec, x, a vec, off int) {
-		p.get(xPixel, off, x)
-		p.do("fadd", x, x, v[0])
-	})
-	elementwise("opReLU", "relu", 0, func(p *neonPlane, v []vec, x, a vec, off int) {
+	elementwise("opReLU", "relu", func(p *neonPlane, x, a vec, off int) {
 		p.get(xPixel, off, x)
 		p.do("fcmlt0", a, x)
 		p.do("bic", x, x, a)
 	})
-	gate := func(p *neonPlane, v []vec, x, a vec, off int) {
+	gate := func(p *neonPlane, x, a vec, off int) {
 		p.get(xPixel, off, a)
 		p.get(yPixel, off, x)
 		p.do("fcmgt0", a, a)
 		p.do("and", x, x, a)
 	}
-	elementwise("opReLUBackward", "reluBackward", 0, gate)
-	elementwise("opReLUBackwardAdd", "reluBackwardAdd", 0, func(p *neonPlane, v []vec, x, a vec, off int) {
-		gate(p, v, x, a, off)
+	elementwise("opReLUBackward", "reluBackward", gate)
+	elementwise("opReLUBackwardAdd", "reluBackwardAdd", func(p *neonPlane, x, a vec, off int) {
+		gate(p, x, a, off)
 		p.get(dPixel, off, a)
 		p.do("fadd", x, a, x)
 	})
-	elementwise("opScaledDifference", "scaledDifference", 1, func(p *neonPlane, v []vec, x, a vec, off int) {
-		p.get(xPixel, off, x)
-		p.get(yPixel, off, a)
-		p.do("fsub", x, x, a)
-		p.do("fmul", x, x, v[0])
-	})
-	elementwise("opScaledDifferenceAdd", "scaledDifferenceAdd", 1, func(p *neonPlane, v []vec, x, a vec, off int) {
-		p.get(xPixel, off, x)
-		p.get(yPixel, off, a)
-		p.do("fsub", a, x, a)
-		p.get(dPixel, off, x)
-		p.do("fmla", x, a, v[0])
-	})
 }
 
-func (t *arm64) normPlanes() {
-	t.plane(neonStream{op: "opAffine", name: "affine", size: 4, open: func(p *neonPlane) (func(u, off int), func()) {
-		v, x, y := p.vectors(0, 3), p.wide(), p.wide()
-		return func(_, off int) {
-			p.get(xPixel, off, x)
-			p.do("fsub", x, x, v[0])
-			p.do("mov", y, v[2])
-			p.do("fmla", y, x, v[1])
-			p.put(y, dPixel, off)
-		}, nil
-	}})
-	backward := func(op, name string, add bool) {
-		t.plane(neonStream{op: op, name: name, size: 4, open: func(p *neonPlane) (func(u, off int), func()) {
-			v, x, y, d := p.vectors(0, 4), p.wide(), p.wide(), p.wide()
-			return func(_, off int) {
-				p.get(xPixel, off, x)
-				p.get(yPixel, off, y)
-				p.do("fsub", x, x, v[0])
-				p.do("mov", d, v[3])
-				p.do("fmla", d, x, v[2])
-				p.do("fmla", d, y, v[1])
-				if add {
-					p.get(dPixel, off, x)
-					p.do("fadd", d, x, d)
-				}
-				p.put(d, dPixel, off)
-			}, nil
+func (t *arm64) formulaPlanes() {
+	for _, f := range planeFormulas {
+		t.plane(neonStream{op: f.op(), name: f.name, size: 4, open: func(p *neonPlane) (func(u, off int), func()) {
+			element := p.elements(f, p.vectors(0, f.scalars()), dPixel, xPixel, yPixel)
+			return func(_, off int) { element(off) }, nil
 		}})
 	}
-	backward("opNormBackward", "normBackward", false)
-	backward("opNormBackwardAdd", "normBackwardAdd", true)
 }
 
 // quads are the ops between a plane and one of twice its height and width. R7

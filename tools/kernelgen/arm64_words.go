@@ -42,8 +42,6 @@ var instructions = map[string]instruction{
 	// on float64, or on integers of 64 bits
 	"fmlaD":   {form: "VFMLA V%[3]d.D2, V%[2]d.D2, V%[1]d.D2"},
 	"addD":    {form: "VADD V%[3]d.D2, V%[2]d.D2, V%[1]d.D2"},
-	"faddD":   {"fadd v%d.2d, v%d.2d, v%d.2d", 0x4e60d400},
-	"fsubD":   {"fsub v%d.2d, v%d.2d, v%d.2d", 0x4ee0d400},
 	"fmulD":   {"fmul v%d.2d, v%d.2d, v%d.2d", 0x6e60dc00},
 	"facgtD":  {"facgt v%d.2d, v%d.2d, v%d.2d", 0x6ee0ec00}, // |n| > |m|
 	"cmhiD":   {"cmhi v%d.2d, v%d.2d, v%d.2d", 0x6ee03400},
@@ -54,7 +52,6 @@ var instructions = map[string]instruction{
 	// between widths
 	"fcvtl":  {"fcvtl v%d.2d, v%d.2s", 0x0e617800},
 	"fcvtl2": {"fcvtl2 v%d.2d, v%d.4s", 0x4e617800},
-	"fcvtn":  {"fcvtn v%d.2s, v%d.2d", 0x0e616800},
 	"xtn":    {"xtn v%d.2s, v%d.2d", 0x0ea12800},
 	"xtn2":   {"xtn2 v%d.4s, v%d.2d", 0x4ea12800},
 	"smull":  {"smull v%d.2d, v%d.2s, v%d.2s", 0x0ea0c000},

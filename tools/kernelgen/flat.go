@@ -43,86 +43,12 @@ func (t *target) s(i int) string { return t.v(t.regs - 1 - i) }
 // flats writes the kernels by the steps of flatPortable.
 func (t *target) flats() {
 	at := func(pointer string, off int) string { return fmt.Sprintf("%d(%s)(AX*1)", off, pointer) }
-	v := t.v
-
-	t.flat(flat{op: "opCombine", name: "combine", scalars: 2, one: func(off int) {
-		t.p("VMULPS %s, %s, %s", at("R9", off), t.s(0), v(0))
-		t.p("VMULPS %s, %s, %s", at("R10", off), t.s(1), v(1))
-		t.p("VADDPS %s, %s, %s", v(1), v(0), v(0))
-		t.p("VMOVUPS %s, %s", v(0), at("R8", off))
-	}})
-	t.flat(flat{op: "opAddScaled", name: "addScaled", scalars: 1, one: func(off int) {
-		t.p("VMULPS %s, %s, %s", at("R9", off), t.s(0), v(0))
-		t.p("VADDPS %s, %s, %s", at("R8", off), v(0), v(0))
-		t.p("VMOVUPS %s, %s", v(0), at("R8", off))
-	}})
-	t.flat(flat{op: "opDivideDifference", name: "divideDifference", scalars: 2, one: func(off int) {
-		t.p("VMULPS %s, %s, %s", at("R10", off), t.s(0), v(1))
-		t.p("VMOVUPS %s, %s", at("R9", off), v(0))
-		t.p("VSUBPS %s, %s, %s", v(1), v(0), v(0))
-		t.p("VDIVPS %s, %s, %s", t.s(1), v(0), v(0))
-		t.p("VMOVUPS %s, %s", v(0), at("R8", off))
-	}})
-	t.flat(flat{op: "opMultiply", name: "multiply", one: func(off int) {
-		t.p("VMOVUPS %s, %s", at("R9", off), v(0))
-		t.p("VMULPS %s, %s, %s", at("R10", off), v(0), v(0))
-		t.p("VMOVUPS %s, %s", v(0), at("R8", off))
-	}})
-	t.flat(flat{op: "opAddMultiplied", name: "addMultiplied", one: func(off int) {
-		t.p("VMOVUPS %s, %s", at("R9", off), v(0))
-		t.p("VMULPS %s, %s, %s", at("R10", off), v(0), v(0))
-		t.p("VADDPS %s, %s, %s", at("R8", off), v(0), v(0))
-		t.p("VMOVUPS %s, %s", v(0), at("R8", off))
-	}})
-	t.flat(flat{op: "opMultiplySign", name: "multiplySign", scalars: 1, one: func(off int) {
-		t.p("VANDPS %s, %s, %s", at("R10", off), t.s(0), v(0))
-		t.p("VXORPS %s, %s, %s", at("R9", off), v(0), v(0))
-		t.p("VMOVUPS %s, %s", v(0), at("R8", off))
-	}})
-	t.flat(flat{op: "opInverseSqrt", name: "inverseSqrt", scalars: 2, one: func(off int) {
-		t.p("VADDPS %s, %s, %s", at("R9", off), t.s(1), v(0))
-		t.p("VSQRTPS %s, %s", v(0), v(0))
-		t.p("VDIVPS %s, %s, %s", v(0), t.s(0), v(0))
-		t.p("VMOVUPS %s, %s", v(0), at("R8", off))
-	}})
-	t.flat(flat{op: "opMultiplyAbs", name: "multiplyAbs", scalars: 1, one: func(off int) {
-		t.p("VMOVUPS %s, %s", at("R8", off), v(0))
-		t.p("VMULPS %s, %[2]s, %[2]s", at("R10", off), v(0))
-		t.p("VMOVUPS %s, %s", v(0), at("R8", off))
-		t.p("VANDNPS %[1]s, %s, %[1]s", v(0), t.s(0))
-		t.p("VMOVUPS %s, %s", v(0), at("R9", off))
-	}})
-	t.flat(flat{op: "opAbsBackward", name: "absBackward", scalars: 2, one: func(off int) {
-		t.p("VMOVUPS %s, %s", at("R11", off), v(2))
-		t.p("VANDPS %s, %s, %s", v(2), t.s(0), v(1))
-		t.p("VADDPS %s, %s, %s", at("R10", off), t.s(1), v(0))
-		t.p("VXORPS %s, %[2]s, %[2]s", v(1), v(0))
-		t.p("VADDPS %s, %[2]s, %[2]s", at("R8", off), v(0))
-		t.p("VMOVUPS %s, %s", v(0), at("R8", off))
-		t.p("VMULPS %s, %[2]s, %[2]s", v(2), v(0))
-		t.p("VADDPS %s, %[2]s, %[2]s", at("R9", off), v(0))
-		t.p("VMOVUPS %s, %s", v(0), at("R9", off))
-	}})
-	t.flat(flat{op: "opAddProducts", name: "addProducts", one: func(off int) {
-		t.p("VMOVUPS %s, %s", at("R8", off), v(0))
-		t.p("VMULPS %s, %[2]s, %[2]s", at("R9", off), v(0))
-		t.p("VMOVUPS %s, %s", at("R10", off), v(1))
-		t.p("VMULPS %s, %[2]s, %[2]s", at("R11", off), v(1))
-		t.p("VADDPS %s, %[2]s, %[2]s", v(1), v(0))
-		t.p("VMOVUPS %s, %s", v(0), at("R8", off))
-	}})
+	for _, f := range flatFormulas {
+		t.flat(flat{op: f.op(), name: f.name, scalars: f.scalars(), one: func(off int) { t.element(f, off, t.s, t.v) }})
+	}
 	t.clamp(at)
 	t.minMax(at)
 	t.addRounded(at)
-	t.adam("opAdam", "adam", at, func(x string) {
-		t.p("VSQRTPS %[1]s, %[1]s", x)
-		t.p("VADDPS %s, %[2]s, %[2]s", t.s(7), x)
-	})
-	t.adam("opAdamNoise", "adamNoise", at, func(x string) {
-		t.p("VSUBPS %s, %[2]s, %[2]s", t.s(8), x)
-		t.p("VMAXPS %s, %s, %[1]s", x, t.s(9))
-		t.p("VSQRTPS %[1]s, %[1]s", x)
-	})
 }
 
 // finding writes a kernel that reports whether a comparison held anywhere. find leaves the lanes
@@ -210,31 +136,6 @@ func (t *target) addRounded(at func(pointer string, off int) string) {
 		t.p("VPADDD %s, %[2]s, %[2]s", at("R8", off), x)
 		t.p("VMOVUPS %s, %s", x, at("R8", off))
 	})
-}
-
-// adam writes a step of Adam whose denominator is made of the bias-corrected
-// second moment in a register.
-func (t *target) adam(op, name string, at func(pointer string, off int) string, denominator func(x string)) {
-	g, m, u, p := t.v(0), t.v(1), t.v(2), t.v(3)
-	t.flat(flat{op: op, name: name, scalars: 10, one: func(off int) {
-		t.p("VMOVUPS %s, %s", at("R11", off), g)
-		t.p("VMULPS %s, %s, %s", at("R9", off), t.s(0), m)
-		t.p("VMULPS %s, %s, %s", t.s(1), g, p)
-		t.p("VADDPS %s, %s, %s", p, m, m)
-		t.p("VMOVUPS %s, %s", m, at("R9", off))
-		t.p("VMULPS %s, %s, %s", at("R10", off), t.s(2), u)
-		t.p("VMULPS %[1]s, %[1]s, %[1]s", g)
-		t.p("VMULPS %s, %s, %s", t.s(3), g, p)
-		t.p("VADDPS %s, %s, %s", p, u, u)
-		t.p("VMOVUPS %s, %s", u, at("R10", off))
-		t.p("VDIVPS %s, %s, %s", t.s(5), u, u)
-		denominator(u)
-		t.p("VMULPS %s, %s, %s", t.s(4), m, m)
-		t.p("VDIVPS %s, %s, %s", u, m, m)
-		t.p("VMULPS %s, %s, %s", at("R8", off), t.s(6), p)
-		t.p("VSUBPS %s, %s, %s", m, p, p)
-		t.p("VMOVUPS %s, %s", p, at("R8", off))
-	}})
 }
 
 // addRows writes the kernel of rowsArgs. R8 and R9 address the next columns of dst and of the matrix. It takes three

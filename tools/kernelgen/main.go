@@ -69,7 +69,6 @@ func (t *target) emit() {
 	} else {
 		t.gradientsAVX2()
 	}
-	t.peaks()
 	if t == avx2 {
 		t.strassen()
 	}

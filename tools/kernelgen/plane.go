@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"math"
+	"strings"
 )
 
 // A plane kernel walks rows of pixels. dst, x and y of the current row are in
@@ -103,12 +104,12 @@ func (t *target) plane(s stream) {
 }
 
 func (t *target) planes() {
+	t.formulaPlanes()
 	t.simplePlanes()
 	t.siluPlanes()
 	t.siluBase2Planes()
 	t.tanhPlanes()
 	t.geluPlanes()
-	t.normPlanes()
 	t.reductions()
 	t.quads()
 	t.softmax()
@@ -124,14 +125,9 @@ func (t *target) vectors(from, n int) {
 func (t *target) simplePlanes() {
 	load := func(p string, off int, r string) { t.p("VMOVUPS %d(%s)(AX*1), %s", off, p, r) }
 	store := func(r string, off int) { t.p("VMOVUPS %s, %d(R8)(AX*1)", r, off) }
-	const v0 = 15 // register of the vector operand
-	vector := func() { t.p("VMOVUPS (DX), %s", t.v(v0)) }
+	const v0 = 15 // holds zeros
 	zero := func() { t.p("VXORPS %[1]s, %[1]s, %[1]s", t.v(v0)) }
 
-	t.plane(stream{op: "opCopy", name: "copy", whole: true, unroll: 4, one: func(u, off int) {
-		load("R9", off, t.v(u))
-		store(t.v(u), off)
-	}})
 	// Stores past the caches are of all lanes at once, for half a line is slow.
 	around := func(u, off int, change func(u, off int)) {
 		load("R9", off, t.v(u))
@@ -145,27 +141,6 @@ func (t *target) simplePlanes() {
 	t.plane(stream{op: "opAddAround", name: "addAround", whole: true, unroll: 4, one: func(u, off int) {
 		around(u, off, func(u, off int) { t.p("VADDPS %d(R10)(AX*1), %[2]s, %[2]s", off, t.v(u)) })
 	}, finish: fence})
-	t.plane(stream{op: "opFill", name: "fill", unroll: 4, setup: vector, one: func(u, off int) {
-		store(t.v(v0), off)
-	}})
-	t.plane(stream{op: "opAdd", name: "add", whole: true, unroll: 4, one: func(u, off int) {
-		load("R9", off, t.v(u))
-		t.p("VADDPS %d(R10)(AX*1), %[2]s, %[2]s", off, t.v(u))
-		store(t.v(u), off)
-	}})
-	t.plane(stream{op: "opAxpy", name: "axpy", unroll: 4, setup: vector, one: func(u, off int) {
-		load("R8", off, t.v(u))
-		t.p("VFMADD231PS %d(R9)(AX*1), %s, %s", off, t.v(v0), t.v(u))
-		store(t.v(u), off)
-	}})
-	t.plane(stream{op: "opScale", name: "scale", unroll: 4, setup: vector, one: func(u, off int) {
-		t.p("VMULPS %d(R9)(AX*1), %s, %s", off, t.v(v0), t.v(u))
-		store(t.v(u), off)
-	}})
-	t.plane(stream{op: "opAddVector", name: "addVector", unroll: 4, setup: vector, one: func(u, off int) {
-		t.p("VADDPS %d(R9)(AX*1), %s, %s", off, t.v(v0), t.v(u))
-		store(t.v(u), off)
-	}})
 	t.plane(stream{op: "opReLU", name: "relu", whole: true, unroll: 4, setup: zero, one: func(u, off int) {
 		t.p("VMAXPS %d(R9)(AX*1), %s, %s", off, t.v(v0), t.v(u))
 		store(t.v(u), off)
@@ -187,20 +162,6 @@ func (t *target) simplePlanes() {
 	t.plane(stream{op: "opReLUBackwardAdd", name: "reluBackwardAdd", unroll: 4, setup: zero, one: func(u, off int) {
 		gate(u, off)
 		t.p("VADDPS %d(R8)(AX*1), %[2]s, %[2]s", off, t.v(u))
-		store(t.v(u), off)
-	}})
-	difference := func(u, off int) {
-		load("R9", off, t.v(u))
-		t.p("VSUBPS %d(R10)(AX*1), %[2]s, %[2]s", off, t.v(u))
-	}
-	t.plane(stream{op: "opScaledDifference", name: "scaledDifference", unroll: 4, setup: vector, one: func(u, off int) {
-		difference(u, off)
-		t.p("VMULPS %s, %[2]s, %[2]s", t.v(v0), t.v(u))
-		store(t.v(u), off)
-	}})
-	t.plane(stream{op: "opScaledDifferenceAdd", name: "scaledDifferenceAdd", unroll: 4, setup: vector, one: func(u, off int) {
-		difference(u, off)
-		t.p("VFMADD213PS %d(R8)(AX*1), %s, %s", off, t.v(v0), t.v(u))
 		store(t.v(u), off)
 	}})
 }
@@ -305,64 +266,31 @@ func (t *target) tanhPlanes() {
 		t.p("VDIVPS %s, %s, %s", x, a, x)
 		t.p("VMOVUPS %s, %d(R8)(AX*1)", x, off)
 	}})
-	one := t.v(15)
-	setup := func() { t.p("VMOVUPS %s, %s", t.expConstant("one"), one) }
-	slope := func(u, off int) string {
-		y := t.v(u)
-		t.p("VMOVUPS %d(R9)(AX*1), %s", off, y)
-		t.p("VMULPS %[1]s, %[1]s, %[1]s", y)
-		t.p("VSUBPS %s, %s, %[1]s", y, one)
-		t.p("VMULPS %d(R10)(AX*1), %[2]s, %[2]s", off, y)
-		return y
-	}
-	t.plane(stream{op: "opTanhBackward", name: "tanhBackward", unroll: 4, setup: setup, one: func(u, off int) {
-		t.p("VMOVUPS %s, %d(R8)(AX*1)", slope(u, off), off)
-	}})
-	t.plane(stream{op: "opTanhBackwardAdd", name: "tanhBackwardAdd", unroll: 4, setup: setup, one: func(u, off int) {
-		y := slope(u, off)
-		t.p("VADDPS %d(R8)(AX*1), %[2]s, %[2]s", off, y)
-		t.p("VMOVUPS %s, %d(R8)(AX*1)", y, off)
-	}})
 }
 
 // fetchAhead is how far ahead of their use lines are fetched, in bytes.
 const fetchAhead = 4096
 
-func (t *target) normPlanes() {
-	const base = 12 // vectors v0, v1… are in registers from here
-	v := func(i int) string { return t.v(base + i) }
-	// fetch asks for what is written soon, for a store otherwise waits for its
-	// line.
-	fetch := func(off int) { t.p("PREFETCHT0 %d(R8)(AX*1)", off+fetchAhead) }
-	affine := func(x string, off int) {
-		fetch(off)
-		t.p("PREFETCHT1 %d(R10)(AX*1)", off) // the next op's input, while this one computes
-		t.p("VMOVUPS %d(R9)(AX*1), %s", off, x)
-		t.p("VSUBPS %s, %[2]s, %[2]s", v(0), x)
-		t.p("VFMADD213PS %s, %s, %s", v(2), v(1), x)
+// oneRegister holds a formula's 1, and the registers after it its vectors.
+const oneRegister = 11
+
+func (t *target) formulaPlanes() {
+	for _, f := range planeFormulas {
+		setup := func() {
+			if t.vectors(oneRegister+1, f.scalars()); strings.Contains(f.text, "one") {
+				t.p("VMOVUPS %s, %s", t.expConstant("one"), t.v(oneRegister))
+			}
+		}
+		t.plane(stream{op: f.op(), name: f.name, whole: f.name == "copy" || f.name == "add", unroll: 4, setup: setup, one: func(u, off int) {
+			if f.name == "affine" || strings.HasPrefix(f.name, "norm") { // a store otherwise waits for its line
+				t.p("PREFETCHT0 %d(R8)(AX*1)", off+fetchAhead)
+			}
+			if f.name == "affine" { // the next op's input, while this one computes
+				t.p("PREFETCHT1 %d(R10)(AX*1)", off)
+			}
+			t.element(f, off, func(i int) string { return t.v(oneRegister + 1 + i) }, func(i int) string { return t.v(u + 4*i) })
+		}})
 	}
-	three := func() { t.vectors(base, 3) }
-	t.plane(stream{op: "opAffine", name: "affine", unroll: 4, setup: three, one: func(u, off int) {
-		affine(t.v(u), off)
-		t.p("VMOVUPS %s, %d(R8)(AX*1)", t.v(u), off)
-	}})
-	backward := func(u, off int) {
-		fetch(off)
-		t.p("VMOVUPS %d(R9)(AX*1), %s", off, t.v(u))
-		t.p("VSUBPS %s, %[2]s, %[2]s", v(0), t.v(u))
-		t.p("VFMADD213PS %s, %s, %s", v(3), v(2), t.v(u))
-		t.p("VFMADD231PS %d(R10)(AX*1), %s, %s", off, v(1), t.v(u))
-	}
-	four := func() { t.vectors(base, 4) }
-	t.plane(stream{op: "opNormBackward", name: "normBackward", unroll: 4, setup: four, one: func(u, off int) {
-		backward(u, off)
-		t.p("VMOVUPS %s, %d(R8)(AX*1)", t.v(u), off)
-	}})
-	t.plane(stream{op: "opNormBackwardAdd", name: "normBackwardAdd", unroll: 4, setup: four, one: func(u, off int) {
-		backward(u, off)
-		t.p("VADDPS %d(R8)(AX*1), %[2]s, %[2]s", off, t.v(u))
-		t.p("VMOVUPS %s, %d(R8)(AX*1)", t.v(u), off)
-	}})
 }
 
 // reductions keep four chains, of the columns congruent modulo 4.

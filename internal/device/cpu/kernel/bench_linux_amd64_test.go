@@ -20,21 +20,6 @@ func threadSeconds(b *testing.B) float64 {
 	return float64(t.Nano()) * 1e-9
 }
 
-// peakFLOPS measures multiply-adds in registers on the level in use: the
-// yardstick of the same run.
-func peakFLOPS(b *testing.B) float64 {
-	best := 0.0
-	for range 5 {
-		for _, loop := range PeakLoops() {
-			const iterations = 50000
-			start := threadSeconds(b)
-			loop.Run(iterations)
-			best = max(best, iterations*float64(loop.FLOPs)/(threadSeconds(b)-start))
-		}
-	}
-	return best
-}
-
 // timed runs f and returns the thread's seconds for one call.
 func timed(b *testing.B, f func()) float64 {
 	runtime.LockOSThread()
@@ -46,11 +31,9 @@ func timed(b *testing.B, f func()) float64 {
 	return (threadSeconds(b) - start) / float64(b.N)
 }
 
-// benchFLOP reports the rate of f, of flop operations, and its share of the peak.
+// benchFLOP reports the rate of f, of flop operations.
 func benchFLOP(b *testing.B, flop float64, f func()) {
-	rate := flop / timed(b, f)
-	b.ReportMetric(rate/1e9, "GFLOP/s")
-	b.ReportMetric(100*rate/peakFLOPS(b), "%peak")
+	b.ReportMetric(flop/timed(b, f)/1e9, "GFLOP/s")
 }
 
 // benchBytes reports the bytes that f reads and writes in a second.
@@ -187,7 +170,7 @@ func BenchmarkFlat(b *testing.B) {
 	}
 }
 
-// BenchmarkInt8Dense quantizes and multiplies as in an MLP of DINOv2-small. The peak is that of float32.
+// BenchmarkInt8Dense quantizes and multiplies as in an MLP of DINOv2-small.
 func BenchmarkInt8Dense(b *testing.B) {
 	for _, d := range []Int8Dense{{384, 1536, 128}, {1536, 384, 128}, {384, 1536, 384}, {1536, 384, 384}} {
 		b.Run(fmt.Sprintf("%dto%d_chain%d", d.In, d.Out, d.Chain), func(b *testing.B) {

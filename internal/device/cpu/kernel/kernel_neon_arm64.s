@@ -4686,12 +4686,8 @@ row:
 	MOVD R3, R6
 
 main:
-	VMOV V0.B16, V4.B16
-	VMOV V1.B16, V5.B16
-	VMOV V2.B16, V6.B16
-	VMOV V3.B16, V7.B16
-	FSTPQ (F4, F5), 0(R4)
-	FSTPQ (F6, F7), 32(R4)
+	FSTPQ (F0, F1), 0(R4)
+	FSTPQ (F2, F3), 32(R4)
 	ADD $64, R4
 	ADD $64, R5
 	ADD $64, R6
@@ -4772,10 +4768,10 @@ main:
 	FLDPQ 32(R4), (F6, F7)
 	FLDPQ 0(R5), (F8, F9)
 	FLDPQ 32(R5), (F10, F11)
-	VFMLA V0.S4, V8.S4, V4.S4
-	VFMLA V1.S4, V9.S4, V5.S4
-	VFMLA V2.S4, V10.S4, V6.S4
-	VFMLA V3.S4, V11.S4, V7.S4
+	VFMLA V8.S4, V0.S4, V4.S4
+	VFMLA V9.S4, V1.S4, V5.S4
+	VFMLA V10.S4, V2.S4, V6.S4
+	VFMLA V11.S4, V3.S4, V7.S4
 	FSTPQ (F4, F5), 0(R4)
 	FSTPQ (F6, F7), 32(R4)
 	ADD $64, R4
@@ -4814,10 +4810,10 @@ row:
 main:
 	FLDPQ 0(R5), (F4, F5)
 	FLDPQ 32(R5), (F6, F7)
-	WORD $0x6e20dc84 // fmul v4.4s, v4.4s, v0.4s
-	WORD $0x6e21dca5 // fmul v5.4s, v5.4s, v1.4s
-	WORD $0x6e22dcc6 // fmul v6.4s, v6.4s, v2.4s
-	WORD $0x6e23dce7 // fmul v7.4s, v7.4s, v3.4s
+	WORD $0x6e24dc04 // fmul v4.4s, v0.4s, v4.4s
+	WORD $0x6e25dc25 // fmul v5.4s, v1.4s, v5.4s
+	WORD $0x6e26dc46 // fmul v6.4s, v2.4s, v6.4s
+	WORD $0x6e27dc67 // fmul v7.4s, v3.4s, v7.4s
 	FSTPQ (F4, F5), 0(R4)
 	FSTPQ (F6, F7), 32(R4)
 	ADD $64, R4
@@ -4856,12 +4852,404 @@ row:
 main:
 	FLDPQ 0(R5), (F4, F5)
 	FLDPQ 32(R5), (F6, F7)
-	WORD $0x4e20d484 // fadd v4.4s, v4.4s, v0.4s
-	WORD $0x4e21d4a5 // fadd v5.4s, v5.4s, v1.4s
-	WORD $0x4e22d4c6 // fadd v6.4s, v6.4s, v2.4s
-	WORD $0x4e23d4e7 // fadd v7.4s, v7.4s, v3.4s
+	WORD $0x4e24d404 // fadd v4.4s, v0.4s, v4.4s
+	WORD $0x4e25d425 // fadd v5.4s, v1.4s, v5.4s
+	WORD $0x4e26d446 // fadd v6.4s, v2.4s, v6.4s
+	WORD $0x4e27d467 // fadd v7.4s, v3.4s, v7.4s
 	FSTPQ (F4, F5), 0(R4)
 	FSTPQ (F6, F7), 32(R4)
+	ADD $64, R4
+	ADD $64, R5
+	ADD $64, R6
+	SUBS $1, R14, R14
+	BNE main
+	ADD R9, R1
+	ADD R10, R2
+	ADD R11, R3
+	SUBS $1, R12, R12
+	BNE row
+	RET
+
+TEXT scaledDifferenceNEON<>(SB), NOSPLIT, $0-0
+	MOVD planeArgs_dRow(R0), R9
+	LSL $2, R9
+	MOVD planeArgs_xRow(R0), R10
+	LSL $2, R10
+	MOVD planeArgs_yRow(R0), R11
+	LSL $2, R11
+	MOVD planeArgs_v(R0), R13
+	MOVD planeArgs_dst(R0), R1
+	MOVD planeArgs_x(R0), R2
+	MOVD planeArgs_y(R0), R3
+	MOVD planeArgs_rows(R0), R12
+	FLDPQ 0(R13), (F0, F1)
+	FLDPQ 32(R13), (F2, F3)
+
+row:
+	MOVD planeArgs_cols(R0), R14
+	MOVD R1, R4
+	MOVD R2, R5
+	MOVD R3, R6
+
+main:
+	FLDPQ 0(R5), (F4, F5)
+	FLDPQ 32(R5), (F6, F7)
+	FLDPQ 0(R6), (F8, F9)
+	FLDPQ 32(R6), (F10, F11)
+	WORD $0x4ea8d484 // fsub v4.4s, v4.4s, v8.4s
+	WORD $0x4ea9d4a5 // fsub v5.4s, v5.4s, v9.4s
+	WORD $0x4eaad4c6 // fsub v6.4s, v6.4s, v10.4s
+	WORD $0x4eabd4e7 // fsub v7.4s, v7.4s, v11.4s
+	WORD $0x6e20dc84 // fmul v4.4s, v4.4s, v0.4s
+	WORD $0x6e21dca5 // fmul v5.4s, v5.4s, v1.4s
+	WORD $0x6e22dcc6 // fmul v6.4s, v6.4s, v2.4s
+	WORD $0x6e23dce7 // fmul v7.4s, v7.4s, v3.4s
+	FSTPQ (F4, F5), 0(R4)
+	FSTPQ (F6, F7), 32(R4)
+	ADD $64, R4
+	ADD $64, R5
+	ADD $64, R6
+	SUBS $1, R14, R14
+	BNE main
+	ADD R9, R1
+	ADD R10, R2
+	ADD R11, R3
+	SUBS $1, R12, R12
+	BNE row
+	RET
+
+TEXT scaledDifferenceAddNEON<>(SB), NOSPLIT, $0-0
+	MOVD planeArgs_dRow(R0), R9
+	LSL $2, R9
+	MOVD planeArgs_xRow(R0), R10
+	LSL $2, R10
+	MOVD planeArgs_yRow(R0), R11
+	LSL $2, R11
+	MOVD planeArgs_v(R0), R13
+	MOVD planeArgs_dst(R0), R1
+	MOVD planeArgs_x(R0), R2
+	MOVD planeArgs_y(R0), R3
+	MOVD planeArgs_rows(R0), R12
+	FLDPQ 0(R13), (F0, F1)
+	FLDPQ 32(R13), (F2, F3)
+
+row:
+	MOVD planeArgs_cols(R0), R14
+	MOVD R1, R4
+	MOVD R2, R5
+	MOVD R3, R6
+
+main:
+	FLDPQ 0(R4), (F4, F5)
+	FLDPQ 32(R4), (F6, F7)
+	FLDPQ 0(R5), (F8, F9)
+	FLDPQ 32(R5), (F10, F11)
+	FLDPQ 0(R6), (F12, F13)
+	FLDPQ 32(R6), (F14, F15)
+	WORD $0x4eacd508 // fsub v8.4s, v8.4s, v12.4s
+	WORD $0x4eadd529 // fsub v9.4s, v9.4s, v13.4s
+	WORD $0x4eaed54a // fsub v10.4s, v10.4s, v14.4s
+	WORD $0x4eafd56b // fsub v11.4s, v11.4s, v15.4s
+	VFMLA V0.S4, V8.S4, V4.S4
+	VFMLA V1.S4, V9.S4, V5.S4
+	VFMLA V2.S4, V10.S4, V6.S4
+	VFMLA V3.S4, V11.S4, V7.S4
+	FSTPQ (F4, F5), 0(R4)
+	FSTPQ (F6, F7), 32(R4)
+	ADD $64, R4
+	ADD $64, R5
+	ADD $64, R6
+	SUBS $1, R14, R14
+	BNE main
+	ADD R9, R1
+	ADD R10, R2
+	ADD R11, R3
+	SUBS $1, R12, R12
+	BNE row
+	RET
+
+TEXT tanhBackwardNEON<>(SB), NOSPLIT, $0-0
+	MOVD planeArgs_dRow(R0), R9
+	LSL $2, R9
+	MOVD planeArgs_xRow(R0), R10
+	LSL $2, R10
+	MOVD planeArgs_yRow(R0), R11
+	LSL $2, R11
+	MOVD planeArgs_v(R0), R13
+	MOVD planeArgs_dst(R0), R1
+	MOVD planeArgs_x(R0), R2
+	MOVD planeArgs_y(R0), R3
+	MOVD planeArgs_rows(R0), R12
+	MOVD $0x3f800000, R26 // 1
+	VDUP R26, V0.S4
+
+row:
+	MOVD planeArgs_cols(R0), R14
+	MOVD R1, R4
+	MOVD R2, R5
+	MOVD R3, R6
+
+main:
+	FLDPQ 0(R5), (F1, F2)
+	FLDPQ 32(R5), (F3, F4)
+	WORD $0x6e21dc25 // fmul v5.4s, v1.4s, v1.4s
+	WORD $0x6e22dc46 // fmul v6.4s, v2.4s, v2.4s
+	WORD $0x6e23dc67 // fmul v7.4s, v3.4s, v3.4s
+	WORD $0x6e24dc88 // fmul v8.4s, v4.4s, v4.4s
+	WORD $0x4ea5d405 // fsub v5.4s, v0.4s, v5.4s
+	WORD $0x4ea6d406 // fsub v6.4s, v0.4s, v6.4s
+	WORD $0x4ea7d407 // fsub v7.4s, v0.4s, v7.4s
+	WORD $0x4ea8d408 // fsub v8.4s, v0.4s, v8.4s
+	FLDPQ 0(R6), (F9, F10)
+	FLDPQ 32(R6), (F11, F12)
+	WORD $0x6e29dca5 // fmul v5.4s, v5.4s, v9.4s
+	WORD $0x6e2adcc6 // fmul v6.4s, v6.4s, v10.4s
+	WORD $0x6e2bdce7 // fmul v7.4s, v7.4s, v11.4s
+	WORD $0x6e2cdd08 // fmul v8.4s, v8.4s, v12.4s
+	FSTPQ (F5, F6), 0(R4)
+	FSTPQ (F7, F8), 32(R4)
+	ADD $64, R4
+	ADD $64, R5
+	ADD $64, R6
+	SUBS $1, R14, R14
+	BNE main
+	ADD R9, R1
+	ADD R10, R2
+	ADD R11, R3
+	SUBS $1, R12, R12
+	BNE row
+	RET
+
+TEXT tanhBackwardAddNEON<>(SB), NOSPLIT, $0-0
+	MOVD planeArgs_dRow(R0), R9
+	LSL $2, R9
+	MOVD planeArgs_xRow(R0), R10
+	LSL $2, R10
+	MOVD planeArgs_yRow(R0), R11
+	LSL $2, R11
+	MOVD planeArgs_v(R0), R13
+	MOVD planeArgs_dst(R0), R1
+	MOVD planeArgs_x(R0), R2
+	MOVD planeArgs_y(R0), R3
+	MOVD planeArgs_rows(R0), R12
+	MOVD $0x3f800000, R26 // 1
+	VDUP R26, V0.S4
+
+row:
+	MOVD planeArgs_cols(R0), R14
+	MOVD R1, R4
+	MOVD R2, R5
+	MOVD R3, R6
+
+main:
+	FLDPQ 0(R5), (F1, F2)
+	FLDPQ 32(R5), (F3, F4)
+	WORD $0x6e21dc25 // fmul v5.4s, v1.4s, v1.4s
+	WORD $0x6e22dc46 // fmul v6.4s, v2.4s, v2.4s
+	WORD $0x6e23dc67 // fmul v7.4s, v3.4s, v3.4s
+	WORD $0x6e24dc88 // fmul v8.4s, v4.4s, v4.4s
+	WORD $0x4ea5d405 // fsub v5.4s, v0.4s, v5.4s
+	WORD $0x4ea6d406 // fsub v6.4s, v0.4s, v6.4s
+	WORD $0x4ea7d407 // fsub v7.4s, v0.4s, v7.4s
+	WORD $0x4ea8d408 // fsub v8.4s, v0.4s, v8.4s
+	FLDPQ 0(R6), (F9, F10)
+	FLDPQ 32(R6), (F11, F12)
+	WORD $0x6e29dca5 // fmul v5.4s, v5.4s, v9.4s
+	WORD $0x6e2adcc6 // fmul v6.4s, v6.4s, v10.4s
+	WORD $0x6e2bdce7 // fmul v7.4s, v7.4s, v11.4s
+	WORD $0x6e2cdd08 // fmul v8.4s, v8.4s, v12.4s
+	FLDPQ 0(R4), (F9, F10)
+	FLDPQ 32(R4), (F11, F12)
+	WORD $0x4e29d4a5 // fadd v5.4s, v5.4s, v9.4s
+	WORD $0x4e2ad4c6 // fadd v6.4s, v6.4s, v10.4s
+	WORD $0x4e2bd4e7 // fadd v7.4s, v7.4s, v11.4s
+	WORD $0x4e2cd508 // fadd v8.4s, v8.4s, v12.4s
+	FSTPQ (F5, F6), 0(R4)
+	FSTPQ (F7, F8), 32(R4)
+	ADD $64, R4
+	ADD $64, R5
+	ADD $64, R6
+	SUBS $1, R14, R14
+	BNE main
+	ADD R9, R1
+	ADD R10, R2
+	ADD R11, R3
+	SUBS $1, R12, R12
+	BNE row
+	RET
+
+TEXT affineNEON<>(SB), NOSPLIT, $0-0
+	MOVD planeArgs_dRow(R0), R9
+	LSL $2, R9
+	MOVD planeArgs_xRow(R0), R10
+	LSL $2, R10
+	MOVD planeArgs_yRow(R0), R11
+	LSL $2, R11
+	MOVD planeArgs_v(R0), R13
+	MOVD planeArgs_dst(R0), R1
+	MOVD planeArgs_x(R0), R2
+	MOVD planeArgs_y(R0), R3
+	MOVD planeArgs_rows(R0), R12
+	FLDPQ 0(R13), (F0, F1)
+	FLDPQ 32(R13), (F2, F3)
+	FLDPQ 64(R13), (F4, F5)
+	FLDPQ 96(R13), (F6, F7)
+	FLDPQ 128(R13), (F8, F9)
+	FLDPQ 160(R13), (F10, F11)
+
+row:
+	MOVD planeArgs_cols(R0), R14
+	MOVD R1, R4
+	MOVD R2, R5
+	MOVD R3, R6
+
+main:
+	VMOV V8.B16, V12.B16
+	VMOV V9.B16, V13.B16
+	VMOV V10.B16, V14.B16
+	VMOV V11.B16, V15.B16
+	FLDPQ 0(R5), (F16, F17)
+	FLDPQ 32(R5), (F18, F19)
+	WORD $0x4ea0d610 // fsub v16.4s, v16.4s, v0.4s
+	WORD $0x4ea1d631 // fsub v17.4s, v17.4s, v1.4s
+	WORD $0x4ea2d652 // fsub v18.4s, v18.4s, v2.4s
+	WORD $0x4ea3d673 // fsub v19.4s, v19.4s, v3.4s
+	VFMLA V4.S4, V16.S4, V12.S4
+	VFMLA V5.S4, V17.S4, V13.S4
+	VFMLA V6.S4, V18.S4, V14.S4
+	VFMLA V7.S4, V19.S4, V15.S4
+	FSTPQ (F12, F13), 0(R4)
+	FSTPQ (F14, F15), 32(R4)
+	ADD $64, R4
+	ADD $64, R5
+	ADD $64, R6
+	SUBS $1, R14, R14
+	BNE main
+	ADD R9, R1
+	ADD R10, R2
+	ADD R11, R3
+	SUBS $1, R12, R12
+	BNE row
+	RET
+
+TEXT normBackwardNEON<>(SB), NOSPLIT, $0-0
+	MOVD planeArgs_dRow(R0), R9
+	LSL $2, R9
+	MOVD planeArgs_xRow(R0), R10
+	LSL $2, R10
+	MOVD planeArgs_yRow(R0), R11
+	LSL $2, R11
+	MOVD planeArgs_v(R0), R13
+	MOVD planeArgs_dst(R0), R1
+	MOVD planeArgs_x(R0), R2
+	MOVD planeArgs_y(R0), R3
+	MOVD planeArgs_rows(R0), R12
+	FLDPQ 0(R13), (F0, F1)
+	FLDPQ 32(R13), (F2, F3)
+	FLDPQ 64(R13), (F4, F5)
+	FLDPQ 96(R13), (F6, F7)
+	FLDPQ 128(R13), (F8, F9)
+	FLDPQ 160(R13), (F10, F11)
+	FLDPQ 192(R13), (F12, F13)
+	FLDPQ 224(R13), (F14, F15)
+
+row:
+	MOVD planeArgs_cols(R0), R14
+	MOVD R1, R4
+	MOVD R2, R5
+	MOVD R3, R6
+
+main:
+	VMOV V12.B16, V16.B16
+	VMOV V13.B16, V17.B16
+	VMOV V14.B16, V18.B16
+	VMOV V15.B16, V19.B16
+	FLDPQ 0(R5), (F20, F21)
+	FLDPQ 32(R5), (F22, F23)
+	WORD $0x4ea0d694 // fsub v20.4s, v20.4s, v0.4s
+	WORD $0x4ea1d6b5 // fsub v21.4s, v21.4s, v1.4s
+	WORD $0x4ea2d6d6 // fsub v22.4s, v22.4s, v2.4s
+	WORD $0x4ea3d6f7 // fsub v23.4s, v23.4s, v3.4s
+	VFMLA V8.S4, V20.S4, V16.S4
+	VFMLA V9.S4, V21.S4, V17.S4
+	VFMLA V10.S4, V22.S4, V18.S4
+	VFMLA V11.S4, V23.S4, V19.S4
+	FLDPQ 0(R6), (F20, F21)
+	FLDPQ 32(R6), (F22, F23)
+	VFMLA V20.S4, V4.S4, V16.S4
+	VFMLA V21.S4, V5.S4, V17.S4
+	VFMLA V22.S4, V6.S4, V18.S4
+	VFMLA V23.S4, V7.S4, V19.S4
+	FSTPQ (F16, F17), 0(R4)
+	FSTPQ (F18, F19), 32(R4)
+	ADD $64, R4
+	ADD $64, R5
+	ADD $64, R6
+	SUBS $1, R14, R14
+	BNE main
+	ADD R9, R1
+	ADD R10, R2
+	ADD R11, R3
+	SUBS $1, R12, R12
+	BNE row
+	RET
+
+TEXT normBackwardAddNEON<>(SB), NOSPLIT, $0-0
+	MOVD planeArgs_dRow(R0), R9
+	LSL $2, R9
+	MOVD planeArgs_xRow(R0), R10
+	LSL $2, R10
+	MOVD planeArgs_yRow(R0), R11
+	LSL $2, R11
+	MOVD planeArgs_v(R0), R13
+	MOVD planeArgs_dst(R0), R1
+	MOVD planeArgs_x(R0), R2
+	MOVD planeArgs_y(R0), R3
+	MOVD planeArgs_rows(R0), R12
+	FLDPQ 0(R13), (F0, F1)
+	FLDPQ 32(R13), (F2, F3)
+	FLDPQ 64(R13), (F4, F5)
+	FLDPQ 96(R13), (F6, F7)
+	FLDPQ 128(R13), (F8, F9)
+	FLDPQ 160(R13), (F10, F11)
+	FLDPQ 192(R13), (F12, F13)
+	FLDPQ 224(R13), (F14, F15)
+
+row:
+	MOVD planeArgs_cols(R0), R14
+	MOVD R1, R4
+	MOVD R2, R5
+	MOVD R3, R6
+
+main:
+	VMOV V12.B16, V16.B16
+	VMOV V13.B16, V17.B16
+	VMOV V14.B16, V18.B16
+	VMOV V15.B16, V19.B16
+	FLDPQ 0(R5), (F20, F21)
+	FLDPQ 32(R5), (F22, F23)
+	WORD $0x4ea0d694 // fsub v20.4s, v20.4s, v0.4s
+	WORD $0x4ea1d6b5 // fsub v21.4s, v21.4s, v1.4s
+	WORD $0x4ea2d6d6 // fsub v22.4s, v22.4s, v2.4s
+	WORD $0x4ea3d6f7 // fsub v23.4s, v23.4s, v3.4s
+	VFMLA V8.S4, V20.S4, V16.S4
+	VFMLA V9.S4, V21.S4, V17.S4
+	VFMLA V10.S4, V22.S4, V18.S4
+	VFMLA V11.S4, V23.S4, V19.S4
+	FLDPQ 0(R6), (F20, F21)
+	FLDPQ 32(R6), (F22, F23)
+	VFMLA V20.S4, V4.S4, V16.S4
+	VFMLA V21.S4, V5.S4, V17.S4
+	VFMLA V22.S4, V6.S4, V18.S4
+	VFMLA V23.S4, V7.S4, V19.S4
+	FLDPQ 0(R4), (F20, F21)
+	FLDPQ 32(R4), (F22, F23)
+	WORD $0x4e34d610 // fadd v16.4s, v16.4s, v20.4s
+	WORD $0x4e35d631 // fadd v17.4s, v17.4s, v21.4s
+	WORD $0x4e36d652 // fadd v18.4s, v18.4s, v22.4s
+	WORD $0x4e37d673 // fadd v19.4s, v19.4s, v23.4s
+	FSTPQ (F16, F17), 0(R4)
+	FSTPQ (F18, F19), 32(R4)
 	ADD $64, R4
 	ADD $64, R5
 	ADD $64, R6
@@ -5004,104 +5392,6 @@ main:
 	WORD $0x4e23d4e3 // fadd v3.4s, v7.4s, v3.4s
 	FSTPQ (F0, F1), 0(R4)
 	FSTPQ (F2, F3), 32(R4)
-	ADD $64, R4
-	ADD $64, R5
-	ADD $64, R6
-	SUBS $1, R14, R14
-	BNE main
-	ADD R9, R1
-	ADD R10, R2
-	ADD R11, R3
-	SUBS $1, R12, R12
-	BNE row
-	RET
-
-TEXT scaledDifferenceNEON<>(SB), NOSPLIT, $0-0
-	MOVD planeArgs_dRow(R0), R9
-	LSL $2, R9
-	MOVD planeArgs_xRow(R0), R10
-	LSL $2, R10
-	MOVD planeArgs_yRow(R0), R11
-	LSL $2, R11
-	MOVD planeArgs_v(R0), R13
-	MOVD planeArgs_dst(R0), R1
-	MOVD planeArgs_x(R0), R2
-	MOVD planeArgs_y(R0), R3
-	MOVD planeArgs_rows(R0), R12
-	FLDPQ 0(R13), (F0, F1)
-	FLDPQ 32(R13), (F2, F3)
-
-row:
-	MOVD planeArgs_cols(R0), R14
-	MOVD R1, R4
-	MOVD R2, R5
-	MOVD R3, R6
-
-main:
-	FLDPQ 0(R5), (F4, F5)
-	FLDPQ 32(R5), (F6, F7)
-	FLDPQ 0(R6), (F8, F9)
-	FLDPQ 32(R6), (F10, F11)
-	WORD $0x4ea8d484 // fsub v4.4s, v4.4s, v8.4s
-	WORD $0x4ea9d4a5 // fsub v5.4s, v5.4s, v9.4s
-	WORD $0x4eaad4c6 // fsub v6.4s, v6.4s, v10.4s
-	WORD $0x4eabd4e7 // fsub v7.4s, v7.4s, v11.4s
-	WORD $0x6e20dc84 // fmul v4.4s, v4.4s, v0.4s
-	WORD $0x6e21dca5 // fmul v5.4s, v5.4s, v1.4s
-	WORD $0x6e22dcc6 // fmul v6.4s, v6.4s, v2.4s
-	WORD $0x6e23dce7 // fmul v7.4s, v7.4s, v3.4s
-	FSTPQ (F4, F5), 0(R4)
-	FSTPQ (F6, F7), 32(R4)
-	ADD $64, R4
-	ADD $64, R5
-	ADD $64, R6
-	SUBS $1, R14, R14
-	BNE main
-	ADD R9, R1
-	ADD R10, R2
-	ADD R11, R3
-	SUBS $1, R12, R12
-	BNE row
-	RET
-
-TEXT scaledDifferenceAddNEON<>(SB), NOSPLIT, $0-0
-	MOVD planeArgs_dRow(R0), R9
-	LSL $2, R9
-	MOVD planeArgs_xRow(R0), R10
-	LSL $2, R10
-	MOVD planeArgs_yRow(R0), R11
-	LSL $2, R11
-	MOVD planeArgs_v(R0), R13
-	MOVD planeArgs_dst(R0), R1
-	MOVD planeArgs_x(R0), R2
-	MOVD planeArgs_y(R0), R3
-	MOVD planeArgs_rows(R0), R12
-	FLDPQ 0(R13), (F0, F1)
-	FLDPQ 32(R13), (F2, F3)
-
-row:
-	MOVD planeArgs_cols(R0), R14
-	MOVD R1, R4
-	MOVD R2, R5
-	MOVD R3, R6
-
-main:
-	FLDPQ 0(R5), (F4, F5)
-	FLDPQ 32(R5), (F6, F7)
-	FLDPQ 0(R6), (F8, F9)
-	FLDPQ 32(R6), (F10, F11)
-	WORD $0x4ea8d488 // fsub v8.4s, v4.4s, v8.4s
-	WORD $0x4ea9d4a9 // fsub v9.4s, v5.4s, v9.4s
-	WORD $0x4eaad4ca // fsub v10.4s, v6.4s, v10.4s
-	WORD $0x4eabd4eb // fsub v11.4s, v7.4s, v11.4s
-	FLDPQ 0(R4), (F4, F5)
-	FLDPQ 32(R4), (F6, F7)
-	VFMLA V0.S4, V8.S4, V4.S4
-	VFMLA V1.S4, V9.S4, V5.S4
-	VFMLA V2.S4, V10.S4, V6.S4
-	VFMLA V3.S4, V11.S4, V7.S4
-	FSTPQ (F4, F5), 0(R4)
-	FSTPQ (F6, F7), 32(R4)
 	ADD $64, R4
 	ADD $64, R5
 	ADD $64, R6
@@ -6088,116 +6378,6 @@ main:
 	BNE row
 	RET
 
-TEXT tanhBackwardNEON<>(SB), NOSPLIT, $0-0
-	MOVD planeArgs_dRow(R0), R9
-	LSL $2, R9
-	MOVD planeArgs_xRow(R0), R10
-	LSL $2, R10
-	MOVD planeArgs_yRow(R0), R11
-	LSL $2, R11
-	MOVD planeArgs_v(R0), R13
-	MOVD planeArgs_dst(R0), R1
-	MOVD planeArgs_x(R0), R2
-	MOVD planeArgs_y(R0), R3
-	MOVD planeArgs_rows(R0), R12
-	MOVD $0x3f800000, R26 // 1
-	VDUP R26, V0.S4
-
-row:
-	MOVD planeArgs_cols(R0), R14
-	MOVD R1, R4
-	MOVD R2, R5
-	MOVD R3, R6
-
-main:
-	FLDPQ 0(R5), (F1, F2)
-	FLDPQ 32(R5), (F3, F4)
-	WORD $0x6e21dc21 // fmul v1.4s, v1.4s, v1.4s
-	WORD $0x6e22dc42 // fmul v2.4s, v2.4s, v2.4s
-	WORD $0x6e23dc63 // fmul v3.4s, v3.4s, v3.4s
-	WORD $0x6e24dc84 // fmul v4.4s, v4.4s, v4.4s
-	WORD $0x4ea1d401 // fsub v1.4s, v0.4s, v1.4s
-	WORD $0x4ea2d402 // fsub v2.4s, v0.4s, v2.4s
-	WORD $0x4ea3d403 // fsub v3.4s, v0.4s, v3.4s
-	WORD $0x4ea4d404 // fsub v4.4s, v0.4s, v4.4s
-	FLDPQ 0(R6), (F5, F6)
-	FLDPQ 32(R6), (F7, F8)
-	WORD $0x6e21dca1 // fmul v1.4s, v5.4s, v1.4s
-	WORD $0x6e22dcc2 // fmul v2.4s, v6.4s, v2.4s
-	WORD $0x6e23dce3 // fmul v3.4s, v7.4s, v3.4s
-	WORD $0x6e24dd04 // fmul v4.4s, v8.4s, v4.4s
-	FSTPQ (F1, F2), 0(R4)
-	FSTPQ (F3, F4), 32(R4)
-	ADD $64, R4
-	ADD $64, R5
-	ADD $64, R6
-	SUBS $1, R14, R14
-	BNE main
-	ADD R9, R1
-	ADD R10, R2
-	ADD R11, R3
-	SUBS $1, R12, R12
-	BNE row
-	RET
-
-TEXT tanhBackwardAddNEON<>(SB), NOSPLIT, $0-0
-	MOVD planeArgs_dRow(R0), R9
-	LSL $2, R9
-	MOVD planeArgs_xRow(R0), R10
-	LSL $2, R10
-	MOVD planeArgs_yRow(R0), R11
-	LSL $2, R11
-	MOVD planeArgs_v(R0), R13
-	MOVD planeArgs_dst(R0), R1
-	MOVD planeArgs_x(R0), R2
-	MOVD planeArgs_y(R0), R3
-	MOVD planeArgs_rows(R0), R12
-	MOVD $0x3f800000, R26 // 1
-	VDUP R26, V0.S4
-
-row:
-	MOVD planeArgs_cols(R0), R14
-	MOVD R1, R4
-	MOVD R2, R5
-	MOVD R3, R6
-
-main:
-	FLDPQ 0(R5), (F1, F2)
-	FLDPQ 32(R5), (F3, F4)
-	WORD $0x6e21dc21 // fmul v1.4s, v1.4s, v1.4s
-	WORD $0x6e22dc42 // fmul v2.4s, v2.4s, v2.4s
-	WORD $0x6e23dc63 // fmul v3.4s, v3.4s, v3.4s
-	WORD $0x6e24dc84 // fmul v4.4s, v4.4s, v4.4s
-	WORD $0x4ea1d401 // fsub v1.4s, v0.4s, v1.4s
-	WORD $0x4ea2d402 // fsub v2.4s, v0.4s, v2.4s
-	WORD $0x4ea3d403 // fsub v3.4s, v0.4s, v3.4s
-	WORD $0x4ea4d404 // fsub v4.4s, v0.4s, v4.4s
-	FLDPQ 0(R6), (F5, F6)
-	FLDPQ 32(R6), (F7, F8)
-	WORD $0x6e21dca1 // fmul v1.4s, v5.4s, v1.4s
-	WORD $0x6e22dcc2 // fmul v2.4s, v6.4s, v2.4s
-	WORD $0x6e23dce3 // fmul v3.4s, v7.4s, v3.4s
-	WORD $0x6e24dd04 // fmul v4.4s, v8.4s, v4.4s
-	FLDPQ 0(R4), (F5, F6)
-	FLDPQ 32(R4), (F7, F8)
-	WORD $0x4e21d4a1 // fadd v1.4s, v5.4s, v1.4s
-	WORD $0x4e22d4c2 // fadd v2.4s, v6.4s, v2.4s
-	WORD $0x4e23d4e3 // fadd v3.4s, v7.4s, v3.4s
-	WORD $0x4e24d504 // fadd v4.4s, v8.4s, v4.4s
-	FSTPQ (F1, F2), 0(R4)
-	FSTPQ (F3, F4), 32(R4)
-	ADD $64, R4
-	ADD $64, R5
-	ADD $64, R6
-	SUBS $1, R14, R14
-	BNE main
-	ADD R9, R1
-	ADD R10, R2
-	ADD R11, R3
-	SUBS $1, R12, R12
-	BNE row
-	RET
-
 TEXT geluNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
@@ -6678,190 +6858,6 @@ main:
 	FMOVQ 48(R6), F25
 	WORD $0x6e39df18 // fmul v24.4s, v24.4s, v25.4s
 	FMOVQ F24, 48(R4)
-	ADD $64, R4
-	ADD $64, R5
-	ADD $64, R6
-	SUBS $1, R14, R14
-	BNE main
-	ADD R9, R1
-	ADD R10, R2
-	ADD R11, R3
-	SUBS $1, R12, R12
-	BNE row
-	RET
-
-TEXT affineNEON<>(SB), NOSPLIT, $0-0
-	MOVD planeArgs_dRow(R0), R9
-	LSL $2, R9
-	MOVD planeArgs_xRow(R0), R10
-	LSL $2, R10
-	MOVD planeArgs_yRow(R0), R11
-	LSL $2, R11
-	MOVD planeArgs_v(R0), R13
-	MOVD planeArgs_dst(R0), R1
-	MOVD planeArgs_x(R0), R2
-	MOVD planeArgs_y(R0), R3
-	MOVD planeArgs_rows(R0), R12
-	FLDPQ 0(R13), (F0, F1)
-	FLDPQ 32(R13), (F2, F3)
-	FLDPQ 64(R13), (F4, F5)
-	FLDPQ 96(R13), (F6, F7)
-	FLDPQ 128(R13), (F8, F9)
-	FLDPQ 160(R13), (F10, F11)
-
-row:
-	MOVD planeArgs_cols(R0), R14
-	MOVD R1, R4
-	MOVD R2, R5
-	MOVD R3, R6
-
-main:
-	FLDPQ 0(R5), (F12, F13)
-	FLDPQ 32(R5), (F14, F15)
-	WORD $0x4ea0d58c // fsub v12.4s, v12.4s, v0.4s
-	WORD $0x4ea1d5ad // fsub v13.4s, v13.4s, v1.4s
-	WORD $0x4ea2d5ce // fsub v14.4s, v14.4s, v2.4s
-	WORD $0x4ea3d5ef // fsub v15.4s, v15.4s, v3.4s
-	VMOV V8.B16, V16.B16
-	VMOV V9.B16, V17.B16
-	VMOV V10.B16, V18.B16
-	VMOV V11.B16, V19.B16
-	VFMLA V4.S4, V12.S4, V16.S4
-	VFMLA V5.S4, V13.S4, V17.S4
-	VFMLA V6.S4, V14.S4, V18.S4
-	VFMLA V7.S4, V15.S4, V19.S4
-	FSTPQ (F16, F17), 0(R4)
-	FSTPQ (F18, F19), 32(R4)
-	ADD $64, R4
-	ADD $64, R5
-	ADD $64, R6
-	SUBS $1, R14, R14
-	BNE main
-	ADD R9, R1
-	ADD R10, R2
-	ADD R11, R3
-	SUBS $1, R12, R12
-	BNE row
-	RET
-
-TEXT normBackwardNEON<>(SB), NOSPLIT, $0-0
-	MOVD planeArgs_dRow(R0), R9
-	LSL $2, R9
-	MOVD planeArgs_xRow(R0), R10
-	LSL $2, R10
-	MOVD planeArgs_yRow(R0), R11
-	LSL $2, R11
-	MOVD planeArgs_v(R0), R13
-	MOVD planeArgs_dst(R0), R1
-	MOVD planeArgs_x(R0), R2
-	MOVD planeArgs_y(R0), R3
-	MOVD planeArgs_rows(R0), R12
-	FLDPQ 0(R13), (F0, F1)
-	FLDPQ 32(R13), (F2, F3)
-	FLDPQ 64(R13), (F4, F5)
-	FLDPQ 96(R13), (F6, F7)
-	FLDPQ 128(R13), (F8, F9)
-	FLDPQ 160(R13), (F10, F11)
-	FLDPQ 192(R13), (F12, F13)
-	FLDPQ 224(R13), (F14, F15)
-
-row:
-	MOVD planeArgs_cols(R0), R14
-	MOVD R1, R4
-	MOVD R2, R5
-	MOVD R3, R6
-
-main:
-	FLDPQ 0(R5), (F16, F17)
-	FLDPQ 32(R5), (F18, F19)
-	FLDPQ 0(R6), (F20, F21)
-	FLDPQ 32(R6), (F22, F23)
-	WORD $0x4ea0d610 // fsub v16.4s, v16.4s, v0.4s
-	WORD $0x4ea1d631 // fsub v17.4s, v17.4s, v1.4s
-	WORD $0x4ea2d652 // fsub v18.4s, v18.4s, v2.4s
-	WORD $0x4ea3d673 // fsub v19.4s, v19.4s, v3.4s
-	VMOV V12.B16, V24.B16
-	VMOV V13.B16, V25.B16
-	VMOV V14.B16, V26.B16
-	VMOV V15.B16, V27.B16
-	VFMLA V8.S4, V16.S4, V24.S4
-	VFMLA V9.S4, V17.S4, V25.S4
-	VFMLA V10.S4, V18.S4, V26.S4
-	VFMLA V11.S4, V19.S4, V27.S4
-	VFMLA V4.S4, V20.S4, V24.S4
-	VFMLA V5.S4, V21.S4, V25.S4
-	VFMLA V6.S4, V22.S4, V26.S4
-	VFMLA V7.S4, V23.S4, V27.S4
-	FSTPQ (F24, F25), 0(R4)
-	FSTPQ (F26, F27), 32(R4)
-	ADD $64, R4
-	ADD $64, R5
-	ADD $64, R6
-	SUBS $1, R14, R14
-	BNE main
-	ADD R9, R1
-	ADD R10, R2
-	ADD R11, R3
-	SUBS $1, R12, R12
-	BNE row
-	RET
-
-TEXT normBackwardAddNEON<>(SB), NOSPLIT, $0-0
-	MOVD planeArgs_dRow(R0), R9
-	LSL $2, R9
-	MOVD planeArgs_xRow(R0), R10
-	LSL $2, R10
-	MOVD planeArgs_yRow(R0), R11
-	LSL $2, R11
-	MOVD planeArgs_v(R0), R13
-	MOVD planeArgs_dst(R0), R1
-	MOVD planeArgs_x(R0), R2
-	MOVD planeArgs_y(R0), R3
-	MOVD planeArgs_rows(R0), R12
-	FLDPQ 0(R13), (F0, F1)
-	FLDPQ 32(R13), (F2, F3)
-	FLDPQ 64(R13), (F4, F5)
-	FLDPQ 96(R13), (F6, F7)
-	FLDPQ 128(R13), (F8, F9)
-	FLDPQ 160(R13), (F10, F11)
-	FLDPQ 192(R13), (F12, F13)
-	FLDPQ 224(R13), (F14, F15)
-
-row:
-	MOVD planeArgs_cols(R0), R14
-	MOVD R1, R4
-	MOVD R2, R5
-	MOVD R3, R6
-
-main:
-	FLDPQ 0(R5), (F16, F17)
-	FLDPQ 32(R5), (F18, F19)
-	FLDPQ 0(R6), (F20, F21)
-	FLDPQ 32(R6), (F22, F23)
-	WORD $0x4ea0d610 // fsub v16.4s, v16.4s, v0.4s
-	WORD $0x4ea1d631 // fsub v17.4s, v17.4s, v1.4s
-	WORD $0x4ea2d652 // fsub v18.4s, v18.4s, v2.4s
-	WORD $0x4ea3d673 // fsub v19.4s, v19.4s, v3.4s
-	VMOV V12.B16, V24.B16
-	VMOV V13.B16, V25.B16
-	VMOV V14.B16, V26.B16
-	VMOV V15.B16, V27.B16
-	VFMLA V8.S4, V16.S4, V24.S4
-	VFMLA V9.S4, V17.S4, V25.S4
-	VFMLA V10.S4, V18.S4, V26.S4
-	VFMLA V11.S4, V19.S4, V27.S4
-	VFMLA V4.S4, V20.S4, V24.S4
-	VFMLA V5.S4, V21.S4, V25.S4
-	VFMLA V6.S4, V22.S4, V26.S4
-	VFMLA V7.S4, V23.S4, V27.S4
-	FLDPQ 0(R4), (F16, F17)
-	FLDPQ 32(R4), (F18, F19)
-	WORD $0x4e38d618 // fadd v24.4s, v16.4s, v24.4s
-	WORD $0x4e39d639 // fadd v25.4s, v17.4s, v25.4s
-	WORD $0x4e3ad65a // fadd v26.4s, v18.4s, v26.4s
-	WORD $0x4e3bd67b // fadd v27.4s, v19.4s, v27.4s
-	FSTPQ (F24, F25), 0(R4)
-	FSTPQ (F26, F27), 32(R4)
 	ADD $64, R4
 	ADD $64, R5
 	ADD $64, R6
@@ -26561,16 +26557,16 @@ TEXT combineNEON<>(SB), NOSPLIT, $0-0
 loop:
 	FLDPQ 0(R2), (F2, F3)
 	FLDPQ 32(R2), (F4, F5)
+	WORD $0x6e22dc02 // fmul v2.4s, v0.4s, v2.4s
+	WORD $0x6e23dc03 // fmul v3.4s, v0.4s, v3.4s
+	WORD $0x6e24dc04 // fmul v4.4s, v0.4s, v4.4s
+	WORD $0x6e25dc05 // fmul v5.4s, v0.4s, v5.4s
 	FLDPQ 0(R3), (F6, F7)
 	FLDPQ 32(R3), (F8, F9)
-	WORD $0x6e20dc42 // fmul v2.4s, v2.4s, v0.4s
-	WORD $0x6e20dc63 // fmul v3.4s, v3.4s, v0.4s
-	WORD $0x6e20dc84 // fmul v4.4s, v4.4s, v0.4s
-	WORD $0x6e20dca5 // fmul v5.4s, v5.4s, v0.4s
-	WORD $0x6e21dcc6 // fmul v6.4s, v6.4s, v1.4s
-	WORD $0x6e21dce7 // fmul v7.4s, v7.4s, v1.4s
-	WORD $0x6e21dd08 // fmul v8.4s, v8.4s, v1.4s
-	WORD $0x6e21dd29 // fmul v9.4s, v9.4s, v1.4s
+	WORD $0x6e26dc26 // fmul v6.4s, v1.4s, v6.4s
+	WORD $0x6e27dc27 // fmul v7.4s, v1.4s, v7.4s
+	WORD $0x6e28dc28 // fmul v8.4s, v1.4s, v8.4s
+	WORD $0x6e29dc29 // fmul v9.4s, v1.4s, v9.4s
 	WORD $0x4e26d442 // fadd v2.4s, v2.4s, v6.4s
 	WORD $0x4e27d463 // fadd v3.4s, v3.4s, v7.4s
 	WORD $0x4e28d484 // fadd v4.4s, v4.4s, v8.4s
@@ -26595,14 +26591,14 @@ TEXT addScaledNEON<>(SB), NOSPLIT, $0-0
 	VLD1R.P 4(R6), [V0.S4]
 
 loop:
-	FLDPQ 0(R1), (F1, F2)
-	FLDPQ 32(R1), (F3, F4)
-	FLDPQ 0(R2), (F5, F6)
-	FLDPQ 32(R2), (F7, F8)
-	WORD $0x6e20dca5 // fmul v5.4s, v5.4s, v0.4s
-	WORD $0x6e20dcc6 // fmul v6.4s, v6.4s, v0.4s
-	WORD $0x6e20dce7 // fmul v7.4s, v7.4s, v0.4s
-	WORD $0x6e20dd08 // fmul v8.4s, v8.4s, v0.4s
+	FLDPQ 0(R2), (F1, F2)
+	FLDPQ 32(R2), (F3, F4)
+	WORD $0x6e21dc01 // fmul v1.4s, v0.4s, v1.4s
+	WORD $0x6e22dc02 // fmul v2.4s, v0.4s, v2.4s
+	WORD $0x6e23dc03 // fmul v3.4s, v0.4s, v3.4s
+	WORD $0x6e24dc04 // fmul v4.4s, v0.4s, v4.4s
+	FLDPQ 0(R1), (F5, F6)
+	FLDPQ 32(R1), (F7, F8)
 	WORD $0x4e25d421 // fadd v1.4s, v1.4s, v5.4s
 	WORD $0x4e26d442 // fadd v2.4s, v2.4s, v6.4s
 	WORD $0x4e27d463 // fadd v3.4s, v3.4s, v7.4s
@@ -26632,10 +26628,10 @@ loop:
 	FLDPQ 32(R2), (F4, F5)
 	FLDPQ 0(R3), (F6, F7)
 	FLDPQ 32(R3), (F8, F9)
-	WORD $0x6e20dcc6 // fmul v6.4s, v6.4s, v0.4s
-	WORD $0x6e20dce7 // fmul v7.4s, v7.4s, v0.4s
-	WORD $0x6e20dd08 // fmul v8.4s, v8.4s, v0.4s
-	WORD $0x6e20dd29 // fmul v9.4s, v9.4s, v0.4s
+	WORD $0x6e26dc06 // fmul v6.4s, v0.4s, v6.4s
+	WORD $0x6e27dc07 // fmul v7.4s, v0.4s, v7.4s
+	WORD $0x6e28dc08 // fmul v8.4s, v0.4s, v8.4s
+	WORD $0x6e29dc09 // fmul v9.4s, v0.4s, v9.4s
 	WORD $0x4ea6d442 // fsub v2.4s, v2.4s, v6.4s
 	WORD $0x4ea7d463 // fsub v3.4s, v3.4s, v7.4s
 	WORD $0x4ea8d484 // fsub v4.4s, v4.4s, v8.4s
@@ -26724,20 +26720,55 @@ TEXT multiplySignNEON<>(SB), NOSPLIT, $0-0
 	VLD1R.P 4(R6), [V0.S4]
 
 loop:
-	FLDPQ 0(R2), (F1, F2)
-	FLDPQ 32(R2), (F3, F4)
-	FLDPQ 0(R3), (F5, F6)
-	FLDPQ 32(R3), (F7, F8)
-	VAND V0.B16, V5.B16, V5.B16
-	VAND V0.B16, V6.B16, V6.B16
-	VAND V0.B16, V7.B16, V7.B16
-	VAND V0.B16, V8.B16, V8.B16
+	FLDPQ 0(R3), (F1, F2)
+	FLDPQ 32(R3), (F3, F4)
+	VAND V1.B16, V0.B16, V1.B16
+	VAND V2.B16, V0.B16, V2.B16
+	VAND V3.B16, V0.B16, V3.B16
+	VAND V4.B16, V0.B16, V4.B16
+	FLDPQ 0(R2), (F5, F6)
+	FLDPQ 32(R2), (F7, F8)
 	VEOR V5.B16, V1.B16, V1.B16
 	VEOR V6.B16, V2.B16, V2.B16
 	VEOR V7.B16, V3.B16, V3.B16
 	VEOR V8.B16, V4.B16, V4.B16
 	FSTPQ (F1, F2), 0(R1)
 	FSTPQ (F3, F4), 32(R1)
+	ADD $64, R1
+	ADD $64, R2
+	ADD $64, R3
+	ADD $64, R4
+	SUBS $1, R5, R5
+	BNE loop
+	RET
+
+TEXT inverseSqrtNEON<>(SB), NOSPLIT, $0-0
+	MOVD flatArgs_dst(R0), R1
+	MOVD flatArgs_x(R0), R2
+	MOVD flatArgs_y(R0), R3
+	MOVD flatArgs_z(R0), R4
+	MOVD flatArgs_n(R0), R5
+	MOVD $flatArgs_s(R0), R6
+	VLD1R.P 4(R6), [V0.S4]
+	VLD1R.P 4(R6), [V1.S4]
+
+loop:
+	FLDPQ 0(R2), (F2, F3)
+	FLDPQ 32(R2), (F4, F5)
+	WORD $0x4e22d422 // fadd v2.4s, v1.4s, v2.4s
+	WORD $0x4e23d423 // fadd v3.4s, v1.4s, v3.4s
+	WORD $0x4e24d424 // fadd v4.4s, v1.4s, v4.4s
+	WORD $0x4e25d425 // fadd v5.4s, v1.4s, v5.4s
+	WORD $0x6ea1f842 // fsqrt v2.4s, v2.4s
+	WORD $0x6ea1f863 // fsqrt v3.4s, v3.4s
+	WORD $0x6ea1f884 // fsqrt v4.4s, v4.4s
+	WORD $0x6ea1f8a5 // fsqrt v5.4s, v5.4s
+	WORD $0x6e22fc02 // fdiv v2.4s, v0.4s, v2.4s
+	WORD $0x6e23fc03 // fdiv v3.4s, v0.4s, v3.4s
+	WORD $0x6e24fc04 // fdiv v4.4s, v0.4s, v4.4s
+	WORD $0x6e25fc05 // fdiv v5.4s, v0.4s, v5.4s
+	FSTPQ (F2, F3), 0(R1)
+	FSTPQ (F4, F5), 32(R1)
 	ADD $64, R1
 	ADD $64, R2
 	ADD $64, R3
@@ -26766,16 +26797,12 @@ loop:
 	WORD $0x6e28dc84 // fmul v4.4s, v4.4s, v8.4s
 	FSTPQ (F1, F2), 0(R1)
 	FSTPQ (F3, F4), 32(R1)
-	VAND V0.B16, V1.B16, V5.B16
-	VAND V0.B16, V2.B16, V6.B16
-	VAND V0.B16, V3.B16, V7.B16
-	VAND V0.B16, V4.B16, V8.B16
-	VEOR V5.B16, V1.B16, V1.B16
-	VEOR V6.B16, V2.B16, V2.B16
-	VEOR V7.B16, V3.B16, V3.B16
-	VEOR V8.B16, V4.B16, V4.B16
-	FSTPQ (F1, F2), 0(R2)
-	FSTPQ (F3, F4), 32(R2)
+	WORD $0x4e601c25 // bic v5.16b, v1.16b, v0.16b
+	WORD $0x4e601c46 // bic v6.16b, v2.16b, v0.16b
+	WORD $0x4e601c67 // bic v7.16b, v3.16b, v0.16b
+	WORD $0x4e601c88 // bic v8.16b, v4.16b, v0.16b
+	FSTPQ (F5, F6), 0(R2)
+	FSTPQ (F7, F8), 32(R2)
 	ADD $64, R1
 	ADD $64, R2
 	ADD $64, R3
@@ -26795,42 +26822,42 @@ TEXT absBackwardNEON<>(SB), NOSPLIT, $0-0
 	VLD1R.P 4(R6), [V1.S4]
 
 loop:
-	FLDPQ 0(R3), (F2, F3)
-	FLDPQ 32(R3), (F4, F5)
-	FLDPQ 0(R4), (F10, F11)
-	FLDPQ 32(R4), (F12, F13)
-	WORD $0x4e21d442 // fadd v2.4s, v2.4s, v1.4s
-	WORD $0x4e21d463 // fadd v3.4s, v3.4s, v1.4s
-	WORD $0x4e21d484 // fadd v4.4s, v4.4s, v1.4s
-	WORD $0x4e21d4a5 // fadd v5.4s, v5.4s, v1.4s
-	VAND V0.B16, V10.B16, V6.B16
-	VAND V0.B16, V11.B16, V7.B16
-	VAND V0.B16, V12.B16, V8.B16
-	VAND V0.B16, V13.B16, V9.B16
-	VEOR V6.B16, V2.B16, V2.B16
-	VEOR V7.B16, V3.B16, V3.B16
-	VEOR V8.B16, V4.B16, V4.B16
-	VEOR V9.B16, V5.B16, V5.B16
-	FLDPQ 0(R1), (F6, F7)
-	FLDPQ 32(R1), (F8, F9)
-	WORD $0x4e26d442 // fadd v2.4s, v2.4s, v6.4s
-	WORD $0x4e27d463 // fadd v3.4s, v3.4s, v7.4s
-	WORD $0x4e28d484 // fadd v4.4s, v4.4s, v8.4s
-	WORD $0x4e29d4a5 // fadd v5.4s, v5.4s, v9.4s
-	FSTPQ (F2, F3), 0(R1)
-	FSTPQ (F4, F5), 32(R1)
-	WORD $0x6e2adc42 // fmul v2.4s, v2.4s, v10.4s
-	WORD $0x6e2bdc63 // fmul v3.4s, v3.4s, v11.4s
-	WORD $0x6e2cdc84 // fmul v4.4s, v4.4s, v12.4s
-	WORD $0x6e2ddca5 // fmul v5.4s, v5.4s, v13.4s
-	FLDPQ 0(R2), (F6, F7)
-	FLDPQ 32(R2), (F8, F9)
-	WORD $0x4e26d442 // fadd v2.4s, v2.4s, v6.4s
-	WORD $0x4e27d463 // fadd v3.4s, v3.4s, v7.4s
-	WORD $0x4e28d484 // fadd v4.4s, v4.4s, v8.4s
-	WORD $0x4e29d4a5 // fadd v5.4s, v5.4s, v9.4s
-	FSTPQ (F2, F3), 0(R2)
-	FSTPQ (F4, F5), 32(R2)
+	FLDPQ 0(R4), (F2, F3)
+	FLDPQ 32(R4), (F4, F5)
+	FLDPQ 0(R3), (F6, F7)
+	FLDPQ 32(R3), (F8, F9)
+	WORD $0x4e26d426 // fadd v6.4s, v1.4s, v6.4s
+	WORD $0x4e27d427 // fadd v7.4s, v1.4s, v7.4s
+	WORD $0x4e28d428 // fadd v8.4s, v1.4s, v8.4s
+	WORD $0x4e29d429 // fadd v9.4s, v1.4s, v9.4s
+	VAND V2.B16, V0.B16, V10.B16
+	VAND V3.B16, V0.B16, V11.B16
+	VAND V4.B16, V0.B16, V12.B16
+	VAND V5.B16, V0.B16, V13.B16
+	VEOR V10.B16, V6.B16, V6.B16
+	VEOR V11.B16, V7.B16, V7.B16
+	VEOR V12.B16, V8.B16, V8.B16
+	VEOR V13.B16, V9.B16, V9.B16
+	FLDPQ 0(R1), (F10, F11)
+	FLDPQ 32(R1), (F12, F13)
+	WORD $0x4e2ad4c6 // fadd v6.4s, v6.4s, v10.4s
+	WORD $0x4e2bd4e7 // fadd v7.4s, v7.4s, v11.4s
+	WORD $0x4e2cd508 // fadd v8.4s, v8.4s, v12.4s
+	WORD $0x4e2dd529 // fadd v9.4s, v9.4s, v13.4s
+	FSTPQ (F6, F7), 0(R1)
+	FSTPQ (F8, F9), 32(R1)
+	WORD $0x6e22dcca // fmul v10.4s, v6.4s, v2.4s
+	WORD $0x6e23dceb // fmul v11.4s, v7.4s, v3.4s
+	WORD $0x6e24dd0c // fmul v12.4s, v8.4s, v4.4s
+	WORD $0x6e25dd2d // fmul v13.4s, v9.4s, v5.4s
+	FLDPQ 0(R2), (F14, F15)
+	FLDPQ 32(R2), (F16, F17)
+	WORD $0x4e2ed54a // fadd v10.4s, v10.4s, v14.4s
+	WORD $0x4e2fd56b // fadd v11.4s, v11.4s, v15.4s
+	WORD $0x4e30d58c // fadd v12.4s, v12.4s, v16.4s
+	WORD $0x4e31d5ad // fadd v13.4s, v13.4s, v17.4s
+	FSTPQ (F10, F11), 0(R2)
+	FSTPQ (F12, F13), 32(R2)
 	ADD $64, R1
 	ADD $64, R2
 	ADD $64, R3
@@ -26878,7 +26905,7 @@ loop:
 	BNE loop
 	RET
 
-TEXT inverseSqrtNEON<>(SB), NOSPLIT, $0-0
+TEXT adamNEON<>(SB), NOSPLIT, $0-0
 	MOVD flatArgs_dst(R0), R1
 	MOVD flatArgs_x(R0), R2
 	MOVD flatArgs_y(R0), R3
@@ -26887,24 +26914,185 @@ TEXT inverseSqrtNEON<>(SB), NOSPLIT, $0-0
 	MOVD $flatArgs_s(R0), R6
 	VLD1R.P 4(R6), [V0.S4]
 	VLD1R.P 4(R6), [V1.S4]
+	VLD1R.P 4(R6), [V2.S4]
+	VLD1R.P 4(R6), [V3.S4]
+	VLD1R.P 4(R6), [V4.S4]
+	VLD1R.P 4(R6), [V5.S4]
+	VLD1R.P 4(R6), [V6.S4]
+	VLD1R.P 4(R6), [V7.S4]
 
 loop:
-	FLDPQ 0(R2), (F2, F3)
-	FLDPQ 32(R2), (F4, F5)
-	WORD $0x4e21d442 // fadd v2.4s, v2.4s, v1.4s
-	WORD $0x4e21d463 // fadd v3.4s, v3.4s, v1.4s
-	WORD $0x4e21d484 // fadd v4.4s, v4.4s, v1.4s
-	WORD $0x4e21d4a5 // fadd v5.4s, v5.4s, v1.4s
-	WORD $0x6ea1f842 // fsqrt v2.4s, v2.4s
-	WORD $0x6ea1f863 // fsqrt v3.4s, v3.4s
-	WORD $0x6ea1f884 // fsqrt v4.4s, v4.4s
-	WORD $0x6ea1f8a5 // fsqrt v5.4s, v5.4s
-	WORD $0x6e22fc02 // fdiv v2.4s, v0.4s, v2.4s
-	WORD $0x6e23fc03 // fdiv v3.4s, v0.4s, v3.4s
-	WORD $0x6e24fc04 // fdiv v4.4s, v0.4s, v4.4s
-	WORD $0x6e25fc05 // fdiv v5.4s, v0.4s, v5.4s
-	FSTPQ (F2, F3), 0(R1)
-	FSTPQ (F4, F5), 32(R1)
+	FLDPQ 0(R4), (F8, F9)
+	FLDPQ 32(R4), (F10, F11)
+	FLDPQ 0(R2), (F12, F13)
+	FLDPQ 32(R2), (F14, F15)
+	WORD $0x6e2cdc0c // fmul v12.4s, v0.4s, v12.4s
+	WORD $0x6e2ddc0d // fmul v13.4s, v0.4s, v13.4s
+	WORD $0x6e2edc0e // fmul v14.4s, v0.4s, v14.4s
+	WORD $0x6e2fdc0f // fmul v15.4s, v0.4s, v15.4s
+	WORD $0x6e21dd10 // fmul v16.4s, v8.4s, v1.4s
+	WORD $0x6e21dd31 // fmul v17.4s, v9.4s, v1.4s
+	WORD $0x6e21dd52 // fmul v18.4s, v10.4s, v1.4s
+	WORD $0x6e21dd73 // fmul v19.4s, v11.4s, v1.4s
+	WORD $0x4e30d58c // fadd v12.4s, v12.4s, v16.4s
+	WORD $0x4e31d5ad // fadd v13.4s, v13.4s, v17.4s
+	WORD $0x4e32d5ce // fadd v14.4s, v14.4s, v18.4s
+	WORD $0x4e33d5ef // fadd v15.4s, v15.4s, v19.4s
+	FSTPQ (F12, F13), 0(R2)
+	FSTPQ (F14, F15), 32(R2)
+	FLDPQ 0(R3), (F16, F17)
+	FLDPQ 32(R3), (F18, F19)
+	WORD $0x6e30dc50 // fmul v16.4s, v2.4s, v16.4s
+	WORD $0x6e31dc51 // fmul v17.4s, v2.4s, v17.4s
+	WORD $0x6e32dc52 // fmul v18.4s, v2.4s, v18.4s
+	WORD $0x6e33dc53 // fmul v19.4s, v2.4s, v19.4s
+	WORD $0x6e28dd14 // fmul v20.4s, v8.4s, v8.4s
+	WORD $0x6e29dd35 // fmul v21.4s, v9.4s, v9.4s
+	WORD $0x6e2add56 // fmul v22.4s, v10.4s, v10.4s
+	WORD $0x6e2bdd77 // fmul v23.4s, v11.4s, v11.4s
+	WORD $0x6e23de94 // fmul v20.4s, v20.4s, v3.4s
+	WORD $0x6e23deb5 // fmul v21.4s, v21.4s, v3.4s
+	WORD $0x6e23ded6 // fmul v22.4s, v22.4s, v3.4s
+	WORD $0x6e23def7 // fmul v23.4s, v23.4s, v3.4s
+	WORD $0x4e34d610 // fadd v16.4s, v16.4s, v20.4s
+	WORD $0x4e35d631 // fadd v17.4s, v17.4s, v21.4s
+	WORD $0x4e36d652 // fadd v18.4s, v18.4s, v22.4s
+	WORD $0x4e37d673 // fadd v19.4s, v19.4s, v23.4s
+	FSTPQ (F16, F17), 0(R3)
+	FSTPQ (F18, F19), 32(R3)
+	WORD $0x6e24dd94 // fmul v20.4s, v12.4s, v4.4s
+	WORD $0x6e24ddb5 // fmul v21.4s, v13.4s, v4.4s
+	WORD $0x6e24ddd6 // fmul v22.4s, v14.4s, v4.4s
+	WORD $0x6e24ddf7 // fmul v23.4s, v15.4s, v4.4s
+	WORD $0x6e25fe18 // fdiv v24.4s, v16.4s, v5.4s
+	WORD $0x6e25fe39 // fdiv v25.4s, v17.4s, v5.4s
+	WORD $0x6e25fe5a // fdiv v26.4s, v18.4s, v5.4s
+	WORD $0x6e25fe7b // fdiv v27.4s, v19.4s, v5.4s
+	WORD $0x6ea1fb18 // fsqrt v24.4s, v24.4s
+	WORD $0x6ea1fb39 // fsqrt v25.4s, v25.4s
+	WORD $0x6ea1fb5a // fsqrt v26.4s, v26.4s
+	WORD $0x6ea1fb7b // fsqrt v27.4s, v27.4s
+	WORD $0x4e27d718 // fadd v24.4s, v24.4s, v7.4s
+	WORD $0x4e27d739 // fadd v25.4s, v25.4s, v7.4s
+	WORD $0x4e27d75a // fadd v26.4s, v26.4s, v7.4s
+	WORD $0x4e27d77b // fadd v27.4s, v27.4s, v7.4s
+	WORD $0x6e38fe94 // fdiv v20.4s, v20.4s, v24.4s
+	WORD $0x6e39feb5 // fdiv v21.4s, v21.4s, v25.4s
+	WORD $0x6e3afed6 // fdiv v22.4s, v22.4s, v26.4s
+	WORD $0x6e3bfef7 // fdiv v23.4s, v23.4s, v27.4s
+	FLDPQ 0(R1), (F24, F25)
+	FLDPQ 32(R1), (F26, F27)
+	WORD $0x6e38dcd8 // fmul v24.4s, v6.4s, v24.4s
+	WORD $0x6e39dcd9 // fmul v25.4s, v6.4s, v25.4s
+	WORD $0x6e3adcda // fmul v26.4s, v6.4s, v26.4s
+	WORD $0x6e3bdcdb // fmul v27.4s, v6.4s, v27.4s
+	WORD $0x4eb4d718 // fsub v24.4s, v24.4s, v20.4s
+	WORD $0x4eb5d739 // fsub v25.4s, v25.4s, v21.4s
+	WORD $0x4eb6d75a // fsub v26.4s, v26.4s, v22.4s
+	WORD $0x4eb7d77b // fsub v27.4s, v27.4s, v23.4s
+	FSTPQ (F24, F25), 0(R1)
+	FSTPQ (F26, F27), 32(R1)
+	ADD $64, R1
+	ADD $64, R2
+	ADD $64, R3
+	ADD $64, R4
+	SUBS $1, R5, R5
+	BNE loop
+	RET
+
+TEXT adamNoiseNEON<>(SB), NOSPLIT, $0-0
+	MOVD flatArgs_dst(R0), R1
+	MOVD flatArgs_x(R0), R2
+	MOVD flatArgs_y(R0), R3
+	MOVD flatArgs_z(R0), R4
+	MOVD flatArgs_n(R0), R5
+	MOVD $flatArgs_s(R0), R6
+	VLD1R.P 4(R6), [V0.S4]
+	VLD1R.P 4(R6), [V1.S4]
+	VLD1R.P 4(R6), [V2.S4]
+	VLD1R.P 4(R6), [V3.S4]
+	VLD1R.P 4(R6), [V4.S4]
+	VLD1R.P 4(R6), [V5.S4]
+	VLD1R.P 4(R6), [V6.S4]
+	VLD1R.P 4(R6), [V7.S4]
+	VLD1R.P 4(R6), [V8.S4]
+	VLD1R.P 4(R6), [V9.S4]
+
+loop:
+	FLDPQ 0(R4), (F10, F11)
+	FLDPQ 32(R4), (F12, F13)
+	FLDPQ 0(R2), (F14, F15)
+	FLDPQ 32(R2), (F16, F17)
+	WORD $0x6e2edc0e // fmul v14.4s, v0.4s, v14.4s
+	WORD $0x6e2fdc0f // fmul v15.4s, v0.4s, v15.4s
+	WORD $0x6e30dc10 // fmul v16.4s, v0.4s, v16.4s
+	WORD $0x6e31dc11 // fmul v17.4s, v0.4s, v17.4s
+	WORD $0x6e21dd52 // fmul v18.4s, v10.4s, v1.4s
+	WORD $0x6e21dd73 // fmul v19.4s, v11.4s, v1.4s
+	WORD $0x6e21dd94 // fmul v20.4s, v12.4s, v1.4s
+	WORD $0x6e21ddb5 // fmul v21.4s, v13.4s, v1.4s
+	WORD $0x4e32d5ce // fadd v14.4s, v14.4s, v18.4s
+	WORD $0x4e33d5ef // fadd v15.4s, v15.4s, v19.4s
+	WORD $0x4e34d610 // fadd v16.4s, v16.4s, v20.4s
+	WORD $0x4e35d631 // fadd v17.4s, v17.4s, v21.4s
+	FSTPQ (F14, F15), 0(R2)
+	FSTPQ (F16, F17), 32(R2)
+	FLDPQ 0(R3), (F18, F19)
+	FLDPQ 32(R3), (F20, F21)
+	WORD $0x6e32dc52 // fmul v18.4s, v2.4s, v18.4s
+	WORD $0x6e33dc53 // fmul v19.4s, v2.4s, v19.4s
+	WORD $0x6e34dc54 // fmul v20.4s, v2.4s, v20.4s
+	WORD $0x6e35dc55 // fmul v21.4s, v2.4s, v21.4s
+	WORD $0x6e2add56 // fmul v22.4s, v10.4s, v10.4s
+	WORD $0x6e2bdd77 // fmul v23.4s, v11.4s, v11.4s
+	WORD $0x6e2cdd98 // fmul v24.4s, v12.4s, v12.4s
+	WORD $0x6e2dddb9 // fmul v25.4s, v13.4s, v13.4s
+	WORD $0x6e23ded6 // fmul v22.4s, v22.4s, v3.4s
+	WORD $0x6e23def7 // fmul v23.4s, v23.4s, v3.4s
+	WORD $0x6e23df18 // fmul v24.4s, v24.4s, v3.4s
+	WORD $0x6e23df39 // fmul v25.4s, v25.4s, v3.4s
+	WORD $0x4e36d652 // fadd v18.4s, v18.4s, v22.4s
+	WORD $0x4e37d673 // fadd v19.4s, v19.4s, v23.4s
+	WORD $0x4e38d694 // fadd v20.4s, v20.4s, v24.4s
+	WORD $0x4e39d6b5 // fadd v21.4s, v21.4s, v25.4s
+	FSTPQ (F18, F19), 0(R3)
+	FSTPQ (F20, F21), 32(R3)
+	WORD $0x6e24ddd6 // fmul v22.4s, v14.4s, v4.4s
+	WORD $0x6e24ddf7 // fmul v23.4s, v15.4s, v4.4s
+	WORD $0x6e24de18 // fmul v24.4s, v16.4s, v4.4s
+	WORD $0x6e24de39 // fmul v25.4s, v17.4s, v4.4s
+	WORD $0x6e25fe5a // fdiv v26.4s, v18.4s, v5.4s
+	WORD $0x6e25fe7b // fdiv v27.4s, v19.4s, v5.4s
+	WORD $0x6e25fe9c // fdiv v28.4s, v20.4s, v5.4s
+	WORD $0x6e25febd // fdiv v29.4s, v21.4s, v5.4s
+	WORD $0x4ea8d75a // fsub v26.4s, v26.4s, v8.4s
+	WORD $0x4ea8d77b // fsub v27.4s, v27.4s, v8.4s
+	WORD $0x4ea8d79c // fsub v28.4s, v28.4s, v8.4s
+	WORD $0x4ea8d7bd // fsub v29.4s, v29.4s, v8.4s
+	WORD $0x4e3af53a // fmax v26.4s, v9.4s, v26.4s
+	WORD $0x4e3bf53b // fmax v27.4s, v9.4s, v27.4s
+	WORD $0x4e3cf53c // fmax v28.4s, v9.4s, v28.4s
+	WORD $0x4e3df53d // fmax v29.4s, v9.4s, v29.4s
+	WORD $0x6ea1fb5a // fsqrt v26.4s, v26.4s
+	WORD $0x6ea1fb7b // fsqrt v27.4s, v27.4s
+	WORD $0x6ea1fb9c // fsqrt v28.4s, v28.4s
+	WORD $0x6ea1fbbd // fsqrt v29.4s, v29.4s
+	WORD $0x6e3afed6 // fdiv v22.4s, v22.4s, v26.4s
+	WORD $0x6e3bfef7 // fdiv v23.4s, v23.4s, v27.4s
+	WORD $0x6e3cff18 // fdiv v24.4s, v24.4s, v28.4s
+	WORD $0x6e3dff39 // fdiv v25.4s, v25.4s, v29.4s
+	FLDPQ 0(R1), (F26, F27)
+	FLDPQ 32(R1), (F28, F29)
+	WORD $0x6e3adcda // fmul v26.4s, v6.4s, v26.4s
+	WORD $0x6e3bdcdb // fmul v27.4s, v6.4s, v27.4s
+	WORD $0x6e3cdcdc // fmul v28.4s, v6.4s, v28.4s
+	WORD $0x6e3ddcdd // fmul v29.4s, v6.4s, v29.4s
+	WORD $0x4eb6d75a // fsub v26.4s, v26.4s, v22.4s
+	WORD $0x4eb7d77b // fsub v27.4s, v27.4s, v23.4s
+	WORD $0x4eb8d79c // fsub v28.4s, v28.4s, v24.4s
+	WORD $0x4eb9d7bd // fsub v29.4s, v29.4s, v25.4s
+	FSTPQ (F26, F27), 0(R1)
+	FSTPQ (F28, F29), 32(R1)
 	ADD $64, R1
 	ADD $64, R2
 	ADD $64, R3
@@ -27060,204 +27248,6 @@ loop:
 	AND R6, R7
 	MVN R7, R7
 	MOVD R7, flatArgs_found(R0)
-	RET
-
-TEXT adamNEON<>(SB), NOSPLIT, $0-0
-	MOVD flatArgs_dst(R0), R1
-	MOVD flatArgs_x(R0), R2
-	MOVD flatArgs_y(R0), R3
-	MOVD flatArgs_z(R0), R4
-	MOVD flatArgs_n(R0), R5
-	MOVD $flatArgs_s(R0), R6
-	VLD1R.P 4(R6), [V0.S4]
-	VLD1R.P 4(R6), [V1.S4]
-	VLD1R.P 4(R6), [V2.S4]
-	VLD1R.P 4(R6), [V3.S4]
-	VLD1R.P 4(R6), [V4.S4]
-	VLD1R.P 4(R6), [V5.S4]
-	VLD1R.P 4(R6), [V6.S4]
-	VLD1R.P 4(R6), [V7.S4]
-	VLD1R.P 4(R6), [V8.S4]
-	VLD1R.P 4(R6), [V9.S4]
-
-loop:
-	FLDPQ 0(R4), (F10, F11)
-	FLDPQ 32(R4), (F12, F13)
-	FLDPQ 0(R2), (F14, F15)
-	FLDPQ 32(R2), (F16, F17)
-	FLDPQ 0(R3), (F18, F19)
-	FLDPQ 32(R3), (F20, F21)
-	WORD $0x6e20ddce // fmul v14.4s, v14.4s, v0.4s
-	WORD $0x6e20ddef // fmul v15.4s, v15.4s, v0.4s
-	WORD $0x6e20de10 // fmul v16.4s, v16.4s, v0.4s
-	WORD $0x6e20de31 // fmul v17.4s, v17.4s, v0.4s
-	WORD $0x6e21dd56 // fmul v22.4s, v10.4s, v1.4s
-	WORD $0x6e21dd77 // fmul v23.4s, v11.4s, v1.4s
-	WORD $0x6e21dd98 // fmul v24.4s, v12.4s, v1.4s
-	WORD $0x6e21ddb9 // fmul v25.4s, v13.4s, v1.4s
-	WORD $0x4e36d5ce // fadd v14.4s, v14.4s, v22.4s
-	WORD $0x4e37d5ef // fadd v15.4s, v15.4s, v23.4s
-	WORD $0x4e38d610 // fadd v16.4s, v16.4s, v24.4s
-	WORD $0x4e39d631 // fadd v17.4s, v17.4s, v25.4s
-	FSTPQ (F14, F15), 0(R2)
-	FSTPQ (F16, F17), 32(R2)
-	WORD $0x6e22de52 // fmul v18.4s, v18.4s, v2.4s
-	WORD $0x6e22de73 // fmul v19.4s, v19.4s, v2.4s
-	WORD $0x6e22de94 // fmul v20.4s, v20.4s, v2.4s
-	WORD $0x6e22deb5 // fmul v21.4s, v21.4s, v2.4s
-	WORD $0x6e2add4a // fmul v10.4s, v10.4s, v10.4s
-	WORD $0x6e2bdd6b // fmul v11.4s, v11.4s, v11.4s
-	WORD $0x6e2cdd8c // fmul v12.4s, v12.4s, v12.4s
-	WORD $0x6e2dddad // fmul v13.4s, v13.4s, v13.4s
-	WORD $0x6e23dd56 // fmul v22.4s, v10.4s, v3.4s
-	WORD $0x6e23dd77 // fmul v23.4s, v11.4s, v3.4s
-	WORD $0x6e23dd98 // fmul v24.4s, v12.4s, v3.4s
-	WORD $0x6e23ddb9 // fmul v25.4s, v13.4s, v3.4s
-	WORD $0x4e36d652 // fadd v18.4s, v18.4s, v22.4s
-	WORD $0x4e37d673 // fadd v19.4s, v19.4s, v23.4s
-	WORD $0x4e38d694 // fadd v20.4s, v20.4s, v24.4s
-	WORD $0x4e39d6b5 // fadd v21.4s, v21.4s, v25.4s
-	FSTPQ (F18, F19), 0(R3)
-	FSTPQ (F20, F21), 32(R3)
-	WORD $0x6e25fe52 // fdiv v18.4s, v18.4s, v5.4s
-	WORD $0x6e25fe73 // fdiv v19.4s, v19.4s, v5.4s
-	WORD $0x6e25fe94 // fdiv v20.4s, v20.4s, v5.4s
-	WORD $0x6e25feb5 // fdiv v21.4s, v21.4s, v5.4s
-	WORD $0x6ea1fa52 // fsqrt v18.4s, v18.4s
-	WORD $0x6ea1fa73 // fsqrt v19.4s, v19.4s
-	WORD $0x6ea1fa94 // fsqrt v20.4s, v20.4s
-	WORD $0x6ea1fab5 // fsqrt v21.4s, v21.4s
-	WORD $0x4e27d652 // fadd v18.4s, v18.4s, v7.4s
-	WORD $0x4e27d673 // fadd v19.4s, v19.4s, v7.4s
-	WORD $0x4e27d694 // fadd v20.4s, v20.4s, v7.4s
-	WORD $0x4e27d6b5 // fadd v21.4s, v21.4s, v7.4s
-	WORD $0x6e24ddce // fmul v14.4s, v14.4s, v4.4s
-	WORD $0x6e24ddef // fmul v15.4s, v15.4s, v4.4s
-	WORD $0x6e24de10 // fmul v16.4s, v16.4s, v4.4s
-	WORD $0x6e24de31 // fmul v17.4s, v17.4s, v4.4s
-	WORD $0x6e32fdce // fdiv v14.4s, v14.4s, v18.4s
-	WORD $0x6e33fdef // fdiv v15.4s, v15.4s, v19.4s
-	WORD $0x6e34fe10 // fdiv v16.4s, v16.4s, v20.4s
-	WORD $0x6e35fe31 // fdiv v17.4s, v17.4s, v21.4s
-	FLDPQ 0(R1), (F22, F23)
-	FLDPQ 32(R1), (F24, F25)
-	WORD $0x6e26ded6 // fmul v22.4s, v22.4s, v6.4s
-	WORD $0x6e26def7 // fmul v23.4s, v23.4s, v6.4s
-	WORD $0x6e26df18 // fmul v24.4s, v24.4s, v6.4s
-	WORD $0x6e26df39 // fmul v25.4s, v25.4s, v6.4s
-	WORD $0x4eaed6d6 // fsub v22.4s, v22.4s, v14.4s
-	WORD $0x4eafd6f7 // fsub v23.4s, v23.4s, v15.4s
-	WORD $0x4eb0d718 // fsub v24.4s, v24.4s, v16.4s
-	WORD $0x4eb1d739 // fsub v25.4s, v25.4s, v17.4s
-	FSTPQ (F22, F23), 0(R1)
-	FSTPQ (F24, F25), 32(R1)
-	ADD $64, R1
-	ADD $64, R2
-	ADD $64, R3
-	ADD $64, R4
-	SUBS $1, R5, R5
-	BNE loop
-	RET
-
-TEXT adamNoiseNEON<>(SB), NOSPLIT, $0-0
-	MOVD flatArgs_dst(R0), R1
-	MOVD flatArgs_x(R0), R2
-	MOVD flatArgs_y(R0), R3
-	MOVD flatArgs_z(R0), R4
-	MOVD flatArgs_n(R0), R5
-	MOVD $flatArgs_s(R0), R6
-	VLD1R.P 4(R6), [V0.S4]
-	VLD1R.P 4(R6), [V1.S4]
-	VLD1R.P 4(R6), [V2.S4]
-	VLD1R.P 4(R6), [V3.S4]
-	VLD1R.P 4(R6), [V4.S4]
-	VLD1R.P 4(R6), [V5.S4]
-	VLD1R.P 4(R6), [V6.S4]
-	VLD1R.P 4(R6), [V7.S4]
-	VLD1R.P 4(R6), [V8.S4]
-	VLD1R.P 4(R6), [V9.S4]
-
-loop:
-	FLDPQ 0(R4), (F10, F11)
-	FLDPQ 32(R4), (F12, F13)
-	FLDPQ 0(R2), (F14, F15)
-	FLDPQ 32(R2), (F16, F17)
-	FLDPQ 0(R3), (F18, F19)
-	FLDPQ 32(R3), (F20, F21)
-	WORD $0x6e20ddce // fmul v14.4s, v14.4s, v0.4s
-	WORD $0x6e20ddef // fmul v15.4s, v15.4s, v0.4s
-	WORD $0x6e20de10 // fmul v16.4s, v16.4s, v0.4s
-	WORD $0x6e20de31 // fmul v17.4s, v17.4s, v0.4s
-	WORD $0x6e21dd56 // fmul v22.4s, v10.4s, v1.4s
-	WORD $0x6e21dd77 // fmul v23.4s, v11.4s, v1.4s
-	WORD $0x6e21dd98 // fmul v24.4s, v12.4s, v1.4s
-	WORD $0x6e21ddb9 // fmul v25.4s, v13.4s, v1.4s
-	WORD $0x4e36d5ce // fadd v14.4s, v14.4s, v22.4s
-	WORD $0x4e37d5ef // fadd v15.4s, v15.4s, v23.4s
-	WORD $0x4e38d610 // fadd v16.4s, v16.4s, v24.4s
-	WORD $0x4e39d631 // fadd v17.4s, v17.4s, v25.4s
-	FSTPQ (F14, F15), 0(R2)
-	FSTPQ (F16, F17), 32(R2)
-	WORD $0x6e22de52 // fmul v18.4s, v18.4s, v2.4s
-	WORD $0x6e22de73 // fmul v19.4s, v19.4s, v2.4s
-	WORD $0x6e22de94 // fmul v20.4s, v20.4s, v2.4s
-	WORD $0x6e22deb5 // fmul v21.4s, v21.4s, v2.4s
-	WORD $0x6e2add4a // fmul v10.4s, v10.4s, v10.4s
-	WORD $0x6e2bdd6b // fmul v11.4s, v11.4s, v11.4s
-	WORD $0x6e2cdd8c // fmul v12.4s, v12.4s, v12.4s
-	WORD $0x6e2dddad // fmul v13.4s, v13.4s, v13.4s
-	WORD $0x6e23dd56 // fmul v22.4s, v10.4s, v3.4s
-	WORD $0x6e23dd77 // fmul v23.4s, v11.4s, v3.4s
-	WORD $0x6e23dd98 // fmul v24.4s, v12.4s, v3.4s
-	WORD $0x6e23ddb9 // fmul v25.4s, v13.4s, v3.4s
-	WORD $0x4e36d652 // fadd v18.4s, v18.4s, v22.4s
-	WORD $0x4e37d673 // fadd v19.4s, v19.4s, v23.4s
-	WORD $0x4e38d694 // fadd v20.4s, v20.4s, v24.4s
-	WORD $0x4e39d6b5 // fadd v21.4s, v21.4s, v25.4s
-	FSTPQ (F18, F19), 0(R3)
-	FSTPQ (F20, F21), 32(R3)
-	WORD $0x6e25fe52 // fdiv v18.4s, v18.4s, v5.4s
-	WORD $0x6e25fe73 // fdiv v19.4s, v19.4s, v5.4s
-	WORD $0x6e25fe94 // fdiv v20.4s, v20.4s, v5.4s
-	WORD $0x6e25feb5 // fdiv v21.4s, v21.4s, v5.4s
-	WORD $0x4ea8d652 // fsub v18.4s, v18.4s, v8.4s
-	WORD $0x4ea8d673 // fsub v19.4s, v19.4s, v8.4s
-	WORD $0x4ea8d694 // fsub v20.4s, v20.4s, v8.4s
-	WORD $0x4ea8d6b5 // fsub v21.4s, v21.4s, v8.4s
-	WORD $0x4e29f652 // fmax v18.4s, v18.4s, v9.4s
-	WORD $0x4e29f673 // fmax v19.4s, v19.4s, v9.4s
-	WORD $0x4e29f694 // fmax v20.4s, v20.4s, v9.4s
-	WORD $0x4e29f6b5 // fmax v21.4s, v21.4s, v9.4s
-	WORD $0x6ea1fa52 // fsqrt v18.4s, v18.4s
-	WORD $0x6ea1fa73 // fsqrt v19.4s, v19.4s
-	WORD $0x6ea1fa94 // fsqrt v20.4s, v20.4s
-	WORD $0x6ea1fab5 // fsqrt v21.4s, v21.4s
-	WORD $0x6e24ddce // fmul v14.4s, v14.4s, v4.4s
-	WORD $0x6e24ddef // fmul v15.4s, v15.4s, v4.4s
-	WORD $0x6e24de10 // fmul v16.4s, v16.4s, v4.4s
-	WORD $0x6e24de31 // fmul v17.4s, v17.4s, v4.4s
-	WORD $0x6e32fdce // fdiv v14.4s, v14.4s, v18.4s
-	WORD $0x6e33fdef // fdiv v15.4s, v15.4s, v19.4s
-	WORD $0x6e34fe10 // fdiv v16.4s, v16.4s, v20.4s
-	WORD $0x6e35fe31 // fdiv v17.4s, v17.4s, v21.4s
-	FLDPQ 0(R1), (F22, F23)
-	FLDPQ 32(R1), (F24, F25)
-	WORD $0x6e26ded6 // fmul v22.4s, v22.4s, v6.4s
-	WORD $0x6e26def7 // fmul v23.4s, v23.4s, v6.4s
-	WORD $0x6e26df18 // fmul v24.4s, v24.4s, v6.4s
-	WORD $0x6e26df39 // fmul v25.4s, v25.4s, v6.4s
-	WORD $0x4eaed6d6 // fsub v22.4s, v22.4s, v14.4s
-	WORD $0x4eafd6f7 // fsub v23.4s, v23.4s, v15.4s
-	WORD $0x4eb0d718 // fsub v24.4s, v24.4s, v16.4s
-	WORD $0x4eb1d739 // fsub v25.4s, v25.4s, v17.4s
-	FSTPQ (F22, F23), 0(R1)
-	FSTPQ (F24, F25), 32(R1)
-	ADD $64, R1
-	ADD $64, R2
-	ADD $64, R3
-	ADD $64, R4
-	SUBS $1, R5, R5
-	BNE loop
 	RET
 
 TEXT sumLanesNEON<>(SB), NOSPLIT, $0-0
@@ -27493,226 +27483,6 @@ loop:
 	BNE loop
 	RET
 
-TEXT peak8NEON<>(SB), NOSPLIT, $0-0
-	VEOR V0.B16, V0.B16, V0.B16
-	VEOR V1.B16, V1.B16, V1.B16
-	VEOR V2.B16, V2.B16, V2.B16
-	VEOR V3.B16, V3.B16, V3.B16
-	VEOR V4.B16, V4.B16, V4.B16
-	VEOR V5.B16, V5.B16, V5.B16
-	VEOR V6.B16, V6.B16, V6.B16
-	VEOR V7.B16, V7.B16, V7.B16
-	VEOR V8.B16, V8.B16, V8.B16
-	VEOR V9.B16, V9.B16, V9.B16
-	MOVD peakArgs_iterations(R0), R1
-
-loop:
-	VFMLA V9.S4, V8.S4, V0.S4
-	VFMLA V9.S4, V8.S4, V1.S4
-	VFMLA V9.S4, V8.S4, V2.S4
-	VFMLA V9.S4, V8.S4, V3.S4
-	VFMLA V9.S4, V8.S4, V4.S4
-	VFMLA V9.S4, V8.S4, V5.S4
-	VFMLA V9.S4, V8.S4, V6.S4
-	VFMLA V9.S4, V8.S4, V7.S4
-	VFMLA V9.S4, V8.S4, V0.S4
-	VFMLA V9.S4, V8.S4, V1.S4
-	VFMLA V9.S4, V8.S4, V2.S4
-	VFMLA V9.S4, V8.S4, V3.S4
-	VFMLA V9.S4, V8.S4, V4.S4
-	VFMLA V9.S4, V8.S4, V5.S4
-	VFMLA V9.S4, V8.S4, V6.S4
-	VFMLA V9.S4, V8.S4, V7.S4
-	SUBS $1, R1, R1
-	BNE loop
-	RET
-
-TEXT peak12NEON<>(SB), NOSPLIT, $0-0
-	VEOR V0.B16, V0.B16, V0.B16
-	VEOR V1.B16, V1.B16, V1.B16
-	VEOR V2.B16, V2.B16, V2.B16
-	VEOR V3.B16, V3.B16, V3.B16
-	VEOR V4.B16, V4.B16, V4.B16
-	VEOR V5.B16, V5.B16, V5.B16
-	VEOR V6.B16, V6.B16, V6.B16
-	VEOR V7.B16, V7.B16, V7.B16
-	VEOR V8.B16, V8.B16, V8.B16
-	VEOR V9.B16, V9.B16, V9.B16
-	VEOR V10.B16, V10.B16, V10.B16
-	VEOR V11.B16, V11.B16, V11.B16
-	VEOR V12.B16, V12.B16, V12.B16
-	VEOR V13.B16, V13.B16, V13.B16
-	MOVD peakArgs_iterations(R0), R1
-
-loop:
-	VFMLA V13.S4, V12.S4, V0.S4
-	VFMLA V13.S4, V12.S4, V1.S4
-	VFMLA V13.S4, V12.S4, V2.S4
-	VFMLA V13.S4, V12.S4, V3.S4
-	VFMLA V13.S4, V12.S4, V4.S4
-	VFMLA V13.S4, V12.S4, V5.S4
-	VFMLA V13.S4, V12.S4, V6.S4
-	VFMLA V13.S4, V12.S4, V7.S4
-	VFMLA V13.S4, V12.S4, V8.S4
-	VFMLA V13.S4, V12.S4, V9.S4
-	VFMLA V13.S4, V12.S4, V10.S4
-	VFMLA V13.S4, V12.S4, V11.S4
-	VFMLA V13.S4, V12.S4, V0.S4
-	VFMLA V13.S4, V12.S4, V1.S4
-	VFMLA V13.S4, V12.S4, V2.S4
-	VFMLA V13.S4, V12.S4, V3.S4
-	VFMLA V13.S4, V12.S4, V4.S4
-	VFMLA V13.S4, V12.S4, V5.S4
-	VFMLA V13.S4, V12.S4, V6.S4
-	VFMLA V13.S4, V12.S4, V7.S4
-	VFMLA V13.S4, V12.S4, V8.S4
-	VFMLA V13.S4, V12.S4, V9.S4
-	VFMLA V13.S4, V12.S4, V10.S4
-	VFMLA V13.S4, V12.S4, V11.S4
-	SUBS $1, R1, R1
-	BNE loop
-	RET
-
-TEXT peak16NEON<>(SB), NOSPLIT, $0-0
-	VEOR V0.B16, V0.B16, V0.B16
-	VEOR V1.B16, V1.B16, V1.B16
-	VEOR V2.B16, V2.B16, V2.B16
-	VEOR V3.B16, V3.B16, V3.B16
-	VEOR V4.B16, V4.B16, V4.B16
-	VEOR V5.B16, V5.B16, V5.B16
-	VEOR V6.B16, V6.B16, V6.B16
-	VEOR V7.B16, V7.B16, V7.B16
-	VEOR V8.B16, V8.B16, V8.B16
-	VEOR V9.B16, V9.B16, V9.B16
-	VEOR V10.B16, V10.B16, V10.B16
-	VEOR V11.B16, V11.B16, V11.B16
-	VEOR V12.B16, V12.B16, V12.B16
-	VEOR V13.B16, V13.B16, V13.B16
-	VEOR V14.B16, V14.B16, V14.B16
-	VEOR V15.B16, V15.B16, V15.B16
-	VEOR V16.B16, V16.B16, V16.B16
-	VEOR V17.B16, V17.B16, V17.B16
-	MOVD peakArgs_iterations(R0), R1
-
-loop:
-	VFMLA V17.S4, V16.S4, V0.S4
-	VFMLA V17.S4, V16.S4, V1.S4
-	VFMLA V17.S4, V16.S4, V2.S4
-	VFMLA V17.S4, V16.S4, V3.S4
-	VFMLA V17.S4, V16.S4, V4.S4
-	VFMLA V17.S4, V16.S4, V5.S4
-	VFMLA V17.S4, V16.S4, V6.S4
-	VFMLA V17.S4, V16.S4, V7.S4
-	VFMLA V17.S4, V16.S4, V8.S4
-	VFMLA V17.S4, V16.S4, V9.S4
-	VFMLA V17.S4, V16.S4, V10.S4
-	VFMLA V17.S4, V16.S4, V11.S4
-	VFMLA V17.S4, V16.S4, V12.S4
-	VFMLA V17.S4, V16.S4, V13.S4
-	VFMLA V17.S4, V16.S4, V14.S4
-	VFMLA V17.S4, V16.S4, V15.S4
-	VFMLA V17.S4, V16.S4, V0.S4
-	VFMLA V17.S4, V16.S4, V1.S4
-	VFMLA V17.S4, V16.S4, V2.S4
-	VFMLA V17.S4, V16.S4, V3.S4
-	VFMLA V17.S4, V16.S4, V4.S4
-	VFMLA V17.S4, V16.S4, V5.S4
-	VFMLA V17.S4, V16.S4, V6.S4
-	VFMLA V17.S4, V16.S4, V7.S4
-	VFMLA V17.S4, V16.S4, V8.S4
-	VFMLA V17.S4, V16.S4, V9.S4
-	VFMLA V17.S4, V16.S4, V10.S4
-	VFMLA V17.S4, V16.S4, V11.S4
-	VFMLA V17.S4, V16.S4, V12.S4
-	VFMLA V17.S4, V16.S4, V13.S4
-	VFMLA V17.S4, V16.S4, V14.S4
-	VFMLA V17.S4, V16.S4, V15.S4
-	SUBS $1, R1, R1
-	BNE loop
-	RET
-
-TEXT peak24NEON<>(SB), NOSPLIT, $0-0
-	VEOR V0.B16, V0.B16, V0.B16
-	VEOR V1.B16, V1.B16, V1.B16
-	VEOR V2.B16, V2.B16, V2.B16
-	VEOR V3.B16, V3.B16, V3.B16
-	VEOR V4.B16, V4.B16, V4.B16
-	VEOR V5.B16, V5.B16, V5.B16
-	VEOR V6.B16, V6.B16, V6.B16
-	VEOR V7.B16, V7.B16, V7.B16
-	VEOR V8.B16, V8.B16, V8.B16
-	VEOR V9.B16, V9.B16, V9.B16
-	VEOR V10.B16, V10.B16, V10.B16
-	VEOR V11.B16, V11.B16, V11.B16
-	VEOR V12.B16, V12.B16, V12.B16
-	VEOR V13.B16, V13.B16, V13.B16
-	VEOR V14.B16, V14.B16, V14.B16
-	VEOR V15.B16, V15.B16, V15.B16
-	VEOR V16.B16, V16.B16, V16.B16
-	VEOR V17.B16, V17.B16, V17.B16
-	VEOR V18.B16, V18.B16, V18.B16
-	VEOR V19.B16, V19.B16, V19.B16
-	VEOR V20.B16, V20.B16, V20.B16
-	VEOR V21.B16, V21.B16, V21.B16
-	VEOR V22.B16, V22.B16, V22.B16
-	VEOR V23.B16, V23.B16, V23.B16
-	VEOR V24.B16, V24.B16, V24.B16
-	VEOR V25.B16, V25.B16, V25.B16
-	MOVD peakArgs_iterations(R0), R1
-
-loop:
-	VFMLA V25.S4, V24.S4, V0.S4
-	VFMLA V25.S4, V24.S4, V1.S4
-	VFMLA V25.S4, V24.S4, V2.S4
-	VFMLA V25.S4, V24.S4, V3.S4
-	VFMLA V25.S4, V24.S4, V4.S4
-	VFMLA V25.S4, V24.S4, V5.S4
-	VFMLA V25.S4, V24.S4, V6.S4
-	VFMLA V25.S4, V24.S4, V7.S4
-	VFMLA V25.S4, V24.S4, V8.S4
-	VFMLA V25.S4, V24.S4, V9.S4
-	VFMLA V25.S4, V24.S4, V10.S4
-	VFMLA V25.S4, V24.S4, V11.S4
-	VFMLA V25.S4, V24.S4, V12.S4
-	VFMLA V25.S4, V24.S4, V13.S4
-	VFMLA V25.S4, V24.S4, V14.S4
-	VFMLA V25.S4, V24.S4, V15.S4
-	VFMLA V25.S4, V24.S4, V16.S4
-	VFMLA V25.S4, V24.S4, V17.S4
-	VFMLA V25.S4, V24.S4, V18.S4
-	VFMLA V25.S4, V24.S4, V19.S4
-	VFMLA V25.S4, V24.S4, V20.S4
-	VFMLA V25.S4, V24.S4, V21.S4
-	VFMLA V25.S4, V24.S4, V22.S4
-	VFMLA V25.S4, V24.S4, V23.S4
-	VFMLA V25.S4, V24.S4, V0.S4
-	VFMLA V25.S4, V24.S4, V1.S4
-	VFMLA V25.S4, V24.S4, V2.S4
-	VFMLA V25.S4, V24.S4, V3.S4
-	VFMLA V25.S4, V24.S4, V4.S4
-	VFMLA V25.S4, V24.S4, V5.S4
-	VFMLA V25.S4, V24.S4, V6.S4
-	VFMLA V25.S4, V24.S4, V7.S4
-	VFMLA V25.S4, V24.S4, V8.S4
-	VFMLA V25.S4, V24.S4, V9.S4
-	VFMLA V25.S4, V24.S4, V10.S4
-	VFMLA V25.S4, V24.S4, V11.S4
-	VFMLA V25.S4, V24.S4, V12.S4
-	VFMLA V25.S4, V24.S4, V13.S4
-	VFMLA V25.S4, V24.S4, V14.S4
-	VFMLA V25.S4, V24.S4, V15.S4
-	VFMLA V25.S4, V24.S4, V16.S4
-	VFMLA V25.S4, V24.S4, V17.S4
-	VFMLA V25.S4, V24.S4, V18.S4
-	VFMLA V25.S4, V24.S4, V19.S4
-	VFMLA V25.S4, V24.S4, V20.S4
-	VFMLA V25.S4, V24.S4, V21.S4
-	VFMLA V25.S4, V24.S4, V22.S4
-	VFMLA V25.S4, V24.S4, V23.S4
-	SUBS $1, R1, R1
-	BNE loop
-	RET
-
 DATA ·neonKernels+(kernels_conv+8*(1*const_shapeSide+4))(SB)/8, $conv1x4NEON<>(SB)
 DATA ·neonKernels+(kernels_conv+8*(1*const_shapeSide+8))(SB)/8, $conv1x8NEON<>(SB)
 DATA ·neonKernels+(kernels_conv+8*(2*const_shapeSide+4))(SB)/8, $conv2x4NEON<>(SB)
@@ -27825,8 +27595,4 @@ DATA ·neonKernels+(kernels_sumLanes+8*(0*const_shapeSide+0))(SB)/8, $sumLanesNE
 DATA ·neonKernels+(kernels_squaredNorms+8*(0*const_shapeSide+0))(SB)/8, $squaredNormsNEON<>(SB)
 DATA ·neonKernels+(kernels_quantize+8*(0*const_shapeSide+0))(SB)/8, $quantizeNEON<>(SB)
 DATA ·neonKernels+(kernels_accumulate+8*(0*const_shapeSide+0))(SB)/8, $accumulateNEON<>(SB)
-DATA ·neonKernels+(kernels_peak+8*(0*const_shapeSide+8))(SB)/8, $peak8NEON<>(SB)
-DATA ·neonKernels+(kernels_peak+8*(0*const_shapeSide+12))(SB)/8, $peak12NEON<>(SB)
-DATA ·neonKernels+(kernels_peak+8*(0*const_shapeSide+16))(SB)/8, $peak16NEON<>(SB)
-DATA ·neonKernels+(kernels_peak+8*(0*const_shapeSide+24))(SB)/8, $peak24NEON<>(SB)
 GLOBL ·neonKernels(SB), RODATA|NOPTR, $kernels__size

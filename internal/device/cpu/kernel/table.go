@@ -19,7 +19,6 @@ type kernels struct {
 	addRows                          entry[rowsArgs]
 	sumLanes, squaredNorms           entry[gradientArgs]
 	quantize, accumulate             entry[gradientArgs]
-	peak                             [25]entry[peakArgs] // by the registers that hold sums
 }
 
 // assembly is the table of the level in use, unless that is portable.
