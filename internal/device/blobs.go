@@ -41,6 +41,4 @@ func (b *Builder) Blobs(x Value, s BlobSearch) Value {
 
 func (o *Blobs) Reads() []Value      { return []Value{o.X} }
 func (o *Blobs) Writes() []Value     { return []Value{o.Y} }
-func (o *Blobs) result() Value       { return o.Y }
-func (o *Blobs) params() []ParamID   { return nil }
 func (o *Blobs) backward(r *reverse) { r.refuse(o.Y, "a search for blobs has no gradient") }

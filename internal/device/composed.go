@@ -31,9 +31,6 @@ func (b *Builder) ScaleShift(x, scale, shift Value) Value {
 	return b.AddChannels(b.Multiply(x, b.AddChannels(b.record(ones, &Fill{Y: ones, S: 1}), scale)), shift)
 }
 
-func (o *SliceChannels) result() Value     { return o.X }
-func (o *SliceChannels) params() []ParamID { return nil }
-
 // backward puts zeros around the gradient of the slice.
 func (o *SliceChannels) backward(r *reverse) {
 	plane := func(channels int) Value {
@@ -60,13 +57,8 @@ func (o *SliceChannels) backward(r *reverse) {
 	r.pass(o.Y, dy)
 }
 
-func (o *UpsampleBackward) result() Value     { return o.DX }
-func (o *UpsampleBackward) params() []ParamID { return nil }
-
 func (o *UpsampleBackward) backward(r *reverse) {
 	r.setting(o.DY, func(d Value) Op { return &Upsample{Y: d, X: r.gradient(o.DX)} })
 }
 
-func (o *Fill) result() Value     { return o.Y }
-func (o *Fill) params() []ParamID { return nil }
 func (o *Fill) backward(*reverse) {}

@@ -35,6 +35,4 @@ func (b *Builder) CropMap(x, box Value, m MapCropping) Value {
 
 func (o *CropMap) Reads() []Value      { return []Value{o.X, o.Box} }
 func (o *CropMap) Writes() []Value     { return []Value{o.Y} }
-func (o *CropMap) result() Value       { return o.Y }
-func (o *CropMap) params() []ParamID   { return nil }
 func (o *CropMap) backward(r *reverse) { r.refuse(o.Y, "a crop of a map has no gradient") }

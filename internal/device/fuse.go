@@ -54,7 +54,7 @@ func (l *OpList) fuse() {
 // but the Add at i reads sum or, later, kept; and if the convolution may run at
 // i as well.
 func (l *OpList) fusible(uses useList, i int, kept, sum Value) (int, *Convolution) {
-	if kept == sum || len(uses[sum]) != 2 || l.named(sum) || l.named(kept) || uses[kept][len(uses[kept])-1] != i {
+	if kept == sum || len(uses[sum]) != 2 || l.Named(sum) || l.Named(kept) || uses[kept][len(uses[kept])-1] != i {
 		return 0, nil
 	}
 	j := uses[sum][0]
@@ -92,11 +92,15 @@ func operands(op Op) []Value {
 	if op == nil {
 		return nil
 	}
-	return slices.DeleteFunc(append(op.Reads(), op.Writes()...), func(v Value) bool { return v == NoValue })
+	return present(append(op.Reads(), op.Writes()...)...)
 }
 
-// named reports whether v is an input or an output.
-func (l *OpList) named(v Value) bool {
+func present(values ...Value) []Value {
+	return slices.DeleteFunc(values, func(v Value) bool { return v == NoValue })
+}
+
+// Named reports whether v is an input or an output.
+func (l *OpList) Named(v Value) bool {
 	is := func(n NamedValue) bool { return n.Value == v }
 	return slices.ContainsFunc(l.Inputs, is) || slices.ContainsFunc(l.Outputs, is)
 }

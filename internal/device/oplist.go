@@ -98,7 +98,7 @@ func (b *Builder) reversed(mode GradMode, loss Value, input NamedValue) (*OpList
 // attached applies ScaleGradient. It leaves out the ops whose factor is 0, so that a reverse list takes their results for inputs.
 func (b *Builder) attached(ops []forwardOp) (kept []forwardOp) {
 	for _, op := range ops {
-		switch factor, scaled := b.scaled[op.result()]; {
+		switch factor, scaled := b.scaled[result(op)]; {
 		case !scaled || factor == 1:
 			kept = append(kept, op)
 		case factor != 0:
@@ -134,7 +134,7 @@ func needed(ops []forwardOp, roots []Value) []forwardOp {
 	keep := make([]bool, len(ops))
 	n := 0
 	for i := len(ops) - 1; i >= 0; i-- {
-		if keep[i] = use[ops[i].result()]; keep[i] {
+		if keep[i] = use[result(ops[i])]; keep[i] {
 			n++
 			for _, v := range ops[i].Reads() {
 				use[v] = true

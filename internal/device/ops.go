@@ -10,14 +10,22 @@ type Op interface {
 	Writes() []Value
 }
 
-// forwardOp is an op that a Builder records.
+// forwardOp is an op that a Builder records. Its result is the first value that it writes.
 type forwardOp interface {
 	Op
-	result() Value
-	params() []ParamID
 	// backward emits the ops that take the gradient of the result to those
 	// of the inputs and parameters.
 	backward(r *reverse)
+}
+
+func result(op forwardOp) Value { return op.Writes()[0] }
+
+// paramsOf lists the parameters that an op can train. An op that has any lists them by a method params.
+func paramsOf(op forwardOp) []ParamID {
+	if o, ok := op.(interface{ params() []ParamID }); ok {
+		return o.params()
+	}
+	return nil
 }
 
 // Convolution is Y (+)= X * W + Bias. Accumulate excludes a bias.
@@ -241,8 +249,6 @@ func (o *SliceChannels) Reads() []Value         { return []Value{o.Y} }
 func (o *SliceChannels) Writes() []Value        { return []Value{o.X} }
 func (o *Attention) Reads() []Value             { return []Value{o.Q, o.K, o.V} }
 func (o *Attention) Writes() []Value            { return []Value{o.Y, o.P} }
-func (o *AttentionBackward) Writes() []Value    { return o.writes() }
-func (o *AttentionBackward) Reads() []Value     { return o.reads() }
 func (o *Upsample) Reads() []Value              { return []Value{o.X} }
 func (o *Upsample) Writes() []Value             { return []Value{o.Y} }
 func (o *UpsampleBackward) Reads() []Value      { return []Value{o.DY} }
@@ -268,7 +274,7 @@ func (o *CrossEntropy) Writes() []Value         { return []Value{o.Loss, o.P} }
 func (o *CrossEntropyBackward) Reads() []Value  { return []Value{o.DLoss, o.P, o.Target, o.Weight} }
 func (o *CrossEntropyBackward) Writes() []Value { return []Value{o.DLogits} }
 
-func (o *AttentionBackward) reads() []Value {
+func (o *AttentionBackward) Reads() []Value {
 	r := []Value{o.DY, o.Q, o.K, o.V}
 	if o.Keep {
 		r = append(r, o.P)
@@ -276,7 +282,7 @@ func (o *AttentionBackward) reads() []Value {
 	return r
 }
 
-func (o *AttentionBackward) writes() []Value {
+func (o *AttentionBackward) Writes() []Value {
 	w := []Value{o.DQ, o.DK, o.DV, o.DP}
 	if !o.Keep {
 		w = append(w, o.P)

@@ -27,6 +27,4 @@ func (b *Builder) Pullback(y, dy, x Value) Value {
 
 func (o *pullback) Reads() []Value      { return []Value{o.DY, o.Y} }
 func (o *pullback) Writes() []Value     { return []Value{o.DX} }
-func (o *pullback) result() Value       { return o.DX }
-func (o *pullback) params() []ParamID   { return nil }
 func (o *pullback) backward(r *reverse) { r.refuse(o.DX, "a pullback has no gradient") }

@@ -38,7 +38,7 @@ func differentiate(forward []forwardOp, shapes []Shape, params []Param, loss, se
 	r.grad[loss], r.owners[seed] = seed, 1
 	for i := len(forward) - 1; i >= 0; i-- {
 		op := forward[i]
-		if g := r.grad[op.result()]; g != NoValue {
+		if g := r.grad[result(op)]; g != NoValue {
 			op.backward(r)
 			r.owners[g]--
 		}
@@ -54,16 +54,16 @@ func wanted(forward []forwardOp, n int, params []Param, loss, input Value) []boo
 		trained[input] = true
 	}
 	for _, op := range forward {
-		for _, p := range op.params() {
-			trained[op.result()] = trained[op.result()] || p != NoParam && params[p].Trainable
+		for _, p := range paramsOf(op) {
+			trained[result(op)] = trained[result(op)] || p != NoParam && params[p].Trainable
 		}
 		for _, v := range op.Reads() {
-			trained[op.result()] = trained[op.result()] || trained[v]
+			trained[result(op)] = trained[result(op)] || trained[v]
 		}
 	}
 	used[loss] = true
 	for i := len(forward) - 1; i >= 0; i-- {
-		if used[forward[i].result()] {
+		if used[result(forward[i])] {
 			for _, v := range forward[i].Reads() {
 				used[v] = true
 			}
@@ -146,8 +146,10 @@ type scaledGradient struct {
 	factor float32
 }
 
+func (o scaledGradient) params() []ParamID { return paramsOf(o.forwardOp) }
+
 func (o scaledGradient) backward(r *reverse) {
-	y := o.result()
+	y := result(o)
 	scaled := r.scratch(r.shape(y))
 	r.emit(&Scale{Y: scaled, X: r.gradient(y), S: o.factor})
 	r.grad[y], r.owners[scaled] = scaled, 1

@@ -2,7 +2,6 @@ package device
 
 // The rules of differentiation: one for each op that a Builder records.
 
-func (o *Convolution) result() Value     { return o.Y }
 func (o *Convolution) params() []ParamID { return []ParamID{o.W, o.Bias} }
 
 func (o *Convolution) backward(r *reverse) {
@@ -15,7 +14,6 @@ func (o *Convolution) backward(r *reverse) {
 	}
 }
 
-func (o *GroupNorm) result() Value     { return o.Y }
 func (o *GroupNorm) params() []ParamID { return []ParamID{o.Gamma, o.Beta} }
 
 func (o *GroupNorm) backward(r *reverse) {
@@ -27,17 +25,11 @@ func (o *GroupNorm) backward(r *reverse) {
 		Beta: o.Beta, Groups: o.Groups, Eps: o.Eps, SiLU: o.SiLU, Accumulate: add})
 }
 
-func (o *SiLU) result() Value     { return o.Y }
-func (o *SiLU) params() []ParamID { return nil }
-
 func (o *SiLU) backward(r *reverse) {
 	if dx, add := r.contribute(o.X); dx != NoValue {
 		r.emit(&SiLUBackward{DX: dx, DY: r.gradient(o.Y), X: o.X, Accumulate: add})
 	}
 }
-
-func (o *ReLU) result() Value     { return o.Y }
-func (o *ReLU) params() []ParamID { return nil }
 
 func (o *ReLU) backward(r *reverse) {
 	if dx, add := r.contribute(o.X); dx != NoValue {
@@ -45,34 +37,22 @@ func (o *ReLU) backward(r *reverse) {
 	}
 }
 
-func (o *Tanh) result() Value     { return o.Y }
-func (o *Tanh) params() []ParamID { return nil }
-
 func (o *Tanh) backward(r *reverse) {
 	if dx, add := r.contribute(o.X); dx != NoValue {
 		r.emit(&TanhBackward{DX: dx, DY: r.gradient(o.Y), Y: o.Y, Accumulate: add})
 	}
 }
 
-func (o *Add) result() Value     { return o.Z }
-func (o *Add) params() []ParamID { return nil }
-
 func (o *Add) backward(r *reverse) {
 	r.pass(o.X, r.gradient(o.Z))
 	r.pass(o.Y, r.gradient(o.Z))
 }
-
-func (o *Scale) result() Value     { return o.Y }
-func (o *Scale) params() []ParamID { return nil }
 
 func (o *Scale) backward(r *reverse) {
 	if dx, add := r.contribute(o.X); dx != NoValue {
 		r.emit(&Scale{Y: dx, X: r.gradient(o.Y), S: o.S, Accumulate: add})
 	}
 }
-
-func (o *AddChannels) result() Value     { return o.Y }
-func (o *AddChannels) params() []ParamID { return nil }
 
 func (o *AddChannels) backward(r *reverse) {
 	dy := r.gradient(o.Y)
@@ -82,17 +62,11 @@ func (o *AddChannels) backward(r *reverse) {
 	r.pass(o.X, dy)
 }
 
-func (o *SumPixels) result() Value     { return o.V }
-func (o *SumPixels) params() []ParamID { return nil }
-
 func (o *SumPixels) backward(r *reverse) {
 	if dx := r.addTo(o.X); dx != NoValue {
 		r.emit(&AddChannels{Y: dx, X: dx, V: r.gradient(o.V)})
 	}
 }
-
-func (o *Concat) result() Value     { return o.Z }
-func (o *Concat) params() []ParamID { return nil }
 
 func (o *Concat) backward(r *reverse) {
 	dz := r.gradient(o.Z)
@@ -103,9 +77,6 @@ func (o *Concat) backward(r *reverse) {
 		r.emit(&SliceChannels{X: dy, Y: dz, From: r.shape(o.X).C, Accumulate: add})
 	}
 }
-
-func (o *Attention) result() Value     { return o.Y }
-func (o *Attention) params() []ParamID { return nil }
 
 func (o *Attention) backward(r *reverse) {
 	s := r.shape(o.P)
@@ -120,17 +91,11 @@ func (o *Attention) backward(r *reverse) {
 	r.emit(b)
 }
 
-func (o *Upsample) result() Value     { return o.Y }
-func (o *Upsample) params() []ParamID { return nil }
-
 func (o *Upsample) backward(r *reverse) {
 	if dx, add := r.contribute(o.X); dx != NoValue {
 		r.emit(&UpsampleBackward{DX: dx, DY: r.gradient(o.Y), Accumulate: add})
 	}
 }
-
-func (o *MaxPool) result() Value     { return o.Y }
-func (o *MaxPool) params() []ParamID { return nil }
 
 func (o *MaxPool) backward(r *reverse) {
 	if dx := r.addTo(o.X); dx != NoValue {
@@ -138,24 +103,17 @@ func (o *MaxPool) backward(r *reverse) {
 	}
 }
 
-func (o *MaxPoolWide) result() Value     { return o.Y }
-func (o *MaxPoolWide) params() []ParamID { return nil }
-
 func (o *MaxPoolWide) backward(r *reverse) {
 	if dx := r.addTo(o.X); dx != NoValue {
 		r.emit(&MaxPoolWideBackward{DX: dx, DY: r.gradient(o.Y), X: o.X})
 	}
 }
 
-func (o *Embedding) result() Value     { return o.Y }
 func (o *Embedding) params() []ParamID { return []ParamID{o.Table} }
 
 func (o *Embedding) backward(r *reverse) {
 	r.emit(&EmbeddingBackward{DY: r.gradient(o.Y), Table: o.Table, Row: o.Row})
 }
-
-func (o *SquaredError) result() Value     { return o.Loss }
-func (o *SquaredError) params() []ParamID { return nil }
 
 func (o *SquaredError) backward(r *reverse) {
 	r.refuse(o.Weight, weightsAreGiven)
@@ -165,9 +123,6 @@ func (o *SquaredError) backward(r *reverse) {
 		}
 	}
 }
-
-func (o *CrossEntropy) result() Value     { return o.Loss }
-func (o *CrossEntropy) params() []ParamID { return nil }
 
 func (o *CrossEntropy) backward(r *reverse) {
 	r.refuse(o.Weight, weightsAreGiven)

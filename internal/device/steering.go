@@ -193,17 +193,11 @@ func (o *Momentum) Writes() []Value        { return []Value{o.Velocity, o.Varian
 func (o *Step) Reads() []Value             { return []Value{o.X, o.Velocity, o.Rate} }
 func (o *Step) Writes() []Value            { return []Value{o.X} }
 
-func (o *Texture) result() Value     { return o.Y }
-func (o *Texture) params() []ParamID { return nil }
-
 func (o *Texture) backward(r *reverse) {
 	if dx, add := r.contribute(o.X); dx != NoValue {
 		r.emit(&TextureBackward{DX: dx, DY: r.gradient(o.Y), X: o.X, Pyramid: o.Pyramid, Whitening: o.Whitening, Accumulate: add})
 	}
 }
-
-func (o *Crop) result() Value     { return o.Y }
-func (o *Crop) params() []ParamID { return nil }
 
 func (o *Crop) backward(r *reverse) {
 	r.refuse(o.Box, "the box of a crop has no gradient")
@@ -212,12 +206,6 @@ func (o *Crop) backward(r *reverse) {
 	}
 }
 
-func (o *Match) result() Value          { return o.D }
-func (o *Match) params() []ParamID      { return nil }
 func (o *Match) backward(r *reverse)    { r.refuse(o.D, "a match has no gradient") }
-func (o *Momentum) result() Value       { return o.Velocity }
-func (o *Momentum) params() []ParamID   { return nil }
 func (o *Momentum) backward(r *reverse) { r.refuse(o.Velocity, "an update has no gradient") }
-func (o *Step) result() Value           { return o.X }
-func (o *Step) params() []ParamID       { return nil }
 func (o *Step) backward(r *reverse)     { r.refuse(o.X, "an update has no gradient") }

@@ -39,17 +39,21 @@ type Dense struct {
 	Columns []int
 }
 
-// LayerNorm sets Y, and Stats (2·Tokens numbers) for its backward op.
+// LayerNorm normalises each of the Tokens of a sequence, and sets Stats (2·Tokens numbers) for its backward op.
+// If Tokens is 0, it normalises the channels of each pixel, and has no Stats. Only then may it have Gamma and Beta.
 type LayerNorm struct {
 	Y, Stats, X Value
+	Gamma, Beta ParamID
 	Tokens      int
 	Eps         float32
 }
 
-// LayerNormBackward sets DX, or adds to it.
+// LayerNormBackward sets DX, or adds to it. Without Stats, it computes them again.
 type LayerNormBackward struct {
 	DX, DY, X, Stats Value
+	Gamma            ParamID
 	Tokens           int
+	Eps              float32
 	Accumulate       bool
 }
 
@@ -132,7 +136,7 @@ func (b *Builder) dense(o Dense) Value {
 func (b *Builder) LayerNorm(x Value, width int, eps float32) Value {
 	tokens := b.tokens(x, width)
 	y, stats := b.value(b.Shape(x)), b.value(Shape{2 * tokens, 1, 1})
-	return b.record(y, &LayerNorm{Y: y, Stats: stats, X: x, Tokens: tokens, Eps: eps})
+	return b.record(y, &LayerNorm{Y: y, Stats: stats, X: x, Gamma: NoParam, Beta: NoParam, Tokens: tokens, Eps: eps})
 }
 
 // GELU is x·Φ(x) with the normal distribution's Φ (Hendrycks, Gimpel 2016, arXiv 1606.08415).
@@ -196,10 +200,11 @@ func (o *Patches) Reads() []Value                { return []Value{o.X} }
 func (o *Patches) Writes() []Value               { return []Value{o.Y} }
 func (o *PatchesBackward) Reads() []Value        { return []Value{o.DY} }
 func (o *PatchesBackward) Writes() []Value       { return []Value{o.DX} }
+func (o *Dense) Reads() []Value                  { return present(o.X, o.Addend) }
 func (o *Dense) Writes() []Value                 { return []Value{o.Y} }
 func (o *LayerNorm) Reads() []Value              { return []Value{o.X} }
-func (o *LayerNorm) Writes() []Value             { return []Value{o.Y, o.Stats} }
-func (o *LayerNormBackward) Reads() []Value      { return []Value{o.DY, o.X, o.Stats} }
+func (o *LayerNorm) Writes() []Value             { return present(o.Y, o.Stats) }
+func (o *LayerNormBackward) Reads() []Value      { return present(o.DY, o.X, o.Stats) }
 func (o *LayerNormBackward) Writes() []Value     { return []Value{o.DX} }
 func (o *GELU) Reads() []Value                   { return []Value{o.X} }
 func (o *GELU) Writes() []Value                  { return []Value{o.Y} }
@@ -214,13 +219,6 @@ func (o *SelfAttentionBackward) Writes() []Value { return []Value{o.DX, o.Dots} 
 func (o *MixTokens) Reads() []Value              { return []Value{o.X} }
 func (o *MixTokens) Writes() []Value             { return []Value{o.Y} }
 
-func (o *Dense) Reads() []Value {
-	if o.Addend == NoValue {
-		return []Value{o.X}
-	}
-	return []Value{o.X, o.Addend}
-}
-
 // setting is contribute for an op that cannot add: it emits the op that sets a buffer of its own.
 func (r *reverse) setting(v Value, op func(dv Value) Op) {
 	if r.wanted[v] {
@@ -230,15 +228,9 @@ func (r *reverse) setting(v Value, op func(dv Value) Op) {
 	}
 }
 
-func (o *Patches) result() Value     { return o.Y }
-func (o *Patches) params() []ParamID { return nil }
-
 func (o *Patches) backward(r *reverse) {
 	r.setting(o.X, func(dx Value) Op { return &PatchesBackward{DX: dx, DY: r.gradient(o.Y), Size: o.Size, Skip: o.Skip} })
 }
-
-func (o *Dense) result() Value     { return o.Y }
-func (o *Dense) params() []ParamID { return nil }
 
 func (o *Dense) backward(r *reverse) {
 	dy := r.gradient(o.Y)
@@ -254,32 +246,36 @@ func (o *Dense) backward(r *reverse) {
 	}
 }
 
-func (o *LayerNorm) result() Value     { return o.Y }
-func (o *LayerNorm) params() []ParamID { return nil }
+func (o *LayerNorm) params() []ParamID { return []ParamID{o.Gamma, o.Beta} }
 
 func (o *LayerNorm) backward(r *reverse) {
+	dy, s := r.gradient(o.Y), r.shape(o.X)
+	// The gradients of gamma and beta are sums over the pixels, as that of a convolution's bias is.
+	sum := func(p ParamID, v Value) {
+		r.emit(&ConvolutionWeights{X: v, DY: v, W: NoParam, Bias: p, Conv: Pad(0), Kernel: [2]int{1, 1}})
+	}
+	if r.trained(o.Gamma) != NoParam {
+		normal, product := r.scratch(s), r.scratch(s)
+		r.emit(&LayerNorm{Y: normal, Stats: NoValue, X: o.X, Gamma: NoParam, Beta: NoParam, Eps: o.Eps})
+		r.emit(&Multiply{Z: product, X: normal, Y: dy})
+		sum(o.Gamma, product)
+	}
+	if r.trained(o.Beta) != NoParam {
+		sum(o.Beta, dy)
+	}
 	if dx, add := r.contribute(o.X); dx != NoValue {
-		r.emit(&LayerNormBackward{DX: dx, DY: r.gradient(o.Y), X: o.X, Stats: o.Stats, Tokens: o.Tokens, Accumulate: add})
+		r.emit(&LayerNormBackward{DX: dx, DY: dy, X: o.X, Stats: o.Stats, Gamma: o.Gamma, Tokens: o.Tokens, Eps: o.Eps, Accumulate: add})
 	}
 }
-
-func (o *GELU) result() Value     { return o.Y }
-func (o *GELU) params() []ParamID { return nil }
 
 func (o *GELU) backward(r *reverse) {
 	r.setting(o.X, func(dx Value) Op { return &GELUBackward{DX: dx, DY: r.gradient(o.Y), X: o.X} })
 }
 
-func (o *Multiply) result() Value     { return o.Z }
-func (o *Multiply) params() []ParamID { return nil }
-
 func (o *Multiply) backward(r *reverse) {
 	r.setting(o.X, func(dx Value) Op { return &Multiply{Z: dx, X: r.gradient(o.Z), Y: o.Y} })
 	r.setting(o.Y, func(dy Value) Op { return &Multiply{Z: dy, X: r.gradient(o.Z), Y: o.X} })
 }
-
-func (o *SelfAttention) result() Value     { return o.Y }
-func (o *SelfAttention) params() []ParamID { return nil }
 
 func (o *SelfAttention) backward(r *reverse) {
 	r.setting(o.X, func(dx Value) Op {
@@ -288,9 +284,6 @@ func (o *SelfAttention) backward(r *reverse) {
 		}
 	})
 }
-
-func (o *MixTokens) result() Value     { return o.Y }
-func (o *MixTokens) params() []ParamID { return nil }
 
 func (o *MixTokens) backward(r *reverse) {
 	if dx, add := r.contribute(o.X); dx != NoValue {

@@ -3,21 +3,6 @@ package device
 // The ops of a transformer inside a U-Net. Its tokens are the pixels of an image, so that its linear
 // layers are [Builder.Linear], and can be trained and adapted as convolutions are.
 
-// ChannelNorm is layer normalisation of each pixel's channels. Gamma and Beta may both be [NoParam].
-type ChannelNorm struct {
-	Y, X        Value
-	Gamma, Beta ParamID
-	Eps         float32
-}
-
-// ChannelNormBackward sets DX, or adds to it. It computes the statistics of X again.
-type ChannelNormBackward struct {
-	DX, DY, X  Value
-	Gamma      ParamID
-	Eps        float32
-	Accumulate bool
-}
-
 // GEGLU is Y = the first half of X's channels times the GELU of the second.
 type GEGLU struct{ Y, X Value }
 
@@ -31,8 +16,7 @@ type Sequence struct {
 	Row   Index
 }
 
-// ChannelNorm gives the channels of every pixel mean 0 and variance 1, then multiplies them by gamma
-// and adds beta (Ba et al. 2016, arXiv 1607.06450).
+// ChannelNorm is [Builder.LayerNorm] of the channels of every pixel, times gamma and plus beta.
 func (b *Builder) ChannelNorm(x Value, gamma, beta ParamID, eps float32) Value {
 	s := b.Shape(x)
 	if gamma == NoParam || beta == NoParam {
@@ -41,7 +25,7 @@ func (b *Builder) ChannelNorm(x Value, gamma, beta ParamID, eps float32) Value {
 	b.checkVector("gamma", gamma, s.C)
 	b.checkVector("beta", beta, s.C)
 	y := b.value(s)
-	return b.record(y, &ChannelNorm{Y: y, X: x, Gamma: gamma, Beta: beta, Eps: eps})
+	return b.record(y, &LayerNorm{Y: y, Stats: NoValue, X: x, Gamma: gamma, Beta: beta, Eps: eps})
 }
 
 // GEGLU multiplies the first half of x's channels by the GELU of the second (Shazeer 2020, arXiv 2002.05202).
@@ -64,47 +48,15 @@ func (b *Builder) Sequence(table ParamID, row Index) Value {
 	return b.record(y, &Sequence{Y: y, Table: table, Row: row})
 }
 
-func (o *ChannelNorm) Reads() []Value          { return []Value{o.X} }
-func (o *ChannelNorm) Writes() []Value         { return []Value{o.Y} }
-func (o *ChannelNormBackward) Reads() []Value  { return []Value{o.DY, o.X} }
-func (o *ChannelNormBackward) Writes() []Value { return []Value{o.DX} }
-func (o *GEGLU) Reads() []Value                { return []Value{o.X} }
-func (o *GEGLU) Writes() []Value               { return []Value{o.Y} }
-func (o *GEGLUBackward) Reads() []Value        { return []Value{o.DY, o.X} }
-func (o *GEGLUBackward) Writes() []Value       { return []Value{o.DX} }
-func (o *Sequence) Reads() []Value             { return nil }
-func (o *Sequence) Writes() []Value            { return []Value{o.Y} }
-
-func (o *ChannelNorm) result() Value     { return o.Y }
-func (o *ChannelNorm) params() []ParamID { return []ParamID{o.Gamma, o.Beta} }
-
-func (o *ChannelNorm) backward(r *reverse) {
-	dy, s := r.gradient(o.Y), r.shape(o.X)
-	// The gradients of gamma and beta are sums over the pixels, as that of a convolution's bias is.
-	sum := func(p ParamID, v Value) {
-		r.emit(&ConvolutionWeights{X: v, DY: v, W: NoParam, Bias: p, Conv: Pad(0), Kernel: [2]int{1, 1}})
-	}
-	if r.trained(o.Gamma) != NoParam {
-		normal, product := r.scratch(s), r.scratch(s)
-		r.emit(&ChannelNorm{Y: normal, X: o.X, Gamma: NoParam, Beta: NoParam, Eps: o.Eps})
-		r.emit(&Multiply{Z: product, X: normal, Y: dy})
-		sum(o.Gamma, product)
-	}
-	if r.trained(o.Beta) != NoParam {
-		sum(o.Beta, dy)
-	}
-	if dx, add := r.contribute(o.X); dx != NoValue {
-		r.emit(&ChannelNormBackward{DX: dx, DY: dy, X: o.X, Gamma: o.Gamma, Eps: o.Eps, Accumulate: add})
-	}
-}
-
-func (o *GEGLU) result() Value     { return o.Y }
-func (o *GEGLU) params() []ParamID { return nil }
+func (o *GEGLU) Reads() []Value          { return []Value{o.X} }
+func (o *GEGLU) Writes() []Value         { return []Value{o.Y} }
+func (o *GEGLUBackward) Reads() []Value  { return []Value{o.DY, o.X} }
+func (o *GEGLUBackward) Writes() []Value { return []Value{o.DX} }
+func (o *Sequence) Reads() []Value       { return nil }
+func (o *Sequence) Writes() []Value      { return []Value{o.Y} }
 
 func (o *GEGLU) backward(r *reverse) {
 	r.setting(o.X, func(dx Value) Op { return &GEGLUBackward{DX: dx, DY: r.gradient(o.Y), X: o.X} })
 }
 
-func (o *Sequence) result() Value     { return o.Y }
-func (o *Sequence) params() []ParamID { return nil }
 func (o *Sequence) backward(*reverse) {}

@@ -32,6 +32,4 @@ func words(bytes int) int { return (bytes + 3) / 4 }
 
 func (o *Warp) Reads() []Value      { return []Value{o.Pixels, o.Map} }
 func (o *Warp) Writes() []Value     { return []Value{o.Y} }
-func (o *Warp) result() Value       { return o.Y }
-func (o *Warp) params() []ParamID   { return nil }
 func (o *Warp) backward(r *reverse) { r.refuse(o.Y, "a warp has no gradient") }

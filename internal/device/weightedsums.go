@@ -18,6 +18,4 @@ func (b *Builder) WeightedSums(x, w Value, width int) Value {
 
 func (o *WeightedSums) Reads() []Value      { return []Value{o.X, o.W} }
 func (o *WeightedSums) Writes() []Value     { return []Value{o.Y} }
-func (o *WeightedSums) result() Value       { return o.Y }
-func (o *WeightedSums) params() []ParamID   { return nil }
 func (o *WeightedSums) backward(r *reverse) { r.refuse(o.Y, "weighted sums have no gradient") }

@@ -142,11 +142,7 @@ func (r *reference) bias(p device.ParamID, o int) float64 {
 func (r *reference) Linear(xv device.Value, wp, bias device.ParamID) device.Value {
 	x, w := r.values[xv], r.weights[wp]
 	return r.push(newTensor(w.dims[0], x.H, x.W).fill(func(o, row, col int) float64 {
-		sum := r.bias(bias, o)
-		for i := range x.C {
-			sum += w.data[o*x.C+i] * x.at(i, row, col)
-		}
-		return sum
+		return r.bias(bias, o) + stridedDot(x.C, w.data[o*x.C:], 1, x.data[row*x.W+col:], x.H*x.W)
 	}))
 }
 

@@ -86,26 +86,25 @@ func (r *reference) Patches(xv device.Value, size, skip int) device.Value {
 	})
 }
 
-func (r *reference) Dense(xv device.Value, wp, bias device.ParamID, addend device.Value) device.Value {
-	x, w := r.values[xv].data, r.weights[wp]
-	out, in := w.dims[0], w.dims[1]
-	y := r.tokens(len(x)/in, out, func(t, o int) float64 { return r.bias(bias, o) + stridedDot(in, w.data[o*in:], 1, x[t*in:], 1) })
+// asPixels applies a layer of images to a sequence of tokens.
+func (r *reference) asPixels(xv device.Value, width int, layer func(device.Value) device.Value) device.Value {
+	x := r.values[xv].data
+	pixels := r.push(newTensor(width, 1, len(x)/width).fill(func(c, _, t int) float64 { return x[t*width+c] }))
+	yv := layer(pixels)
+	y := r.values[yv]
+	return r.tokens(y.W, y.C, func(t, c int) float64 { return y.at(c, 0, t) })
+}
+
+func (r *reference) Dense(x device.Value, w, bias device.ParamID, addend device.Value) device.Value {
+	y := r.asPixels(x, r.weights[w].dims[1], func(x device.Value) device.Value { return r.Linear(x, w, bias) })
 	if addend != device.NoValue {
 		return r.Add(y, addend)
 	}
 	return y
 }
 
-func (r *reference) LayerNorm(xv device.Value, width int, eps float32) device.Value {
-	x := r.values[xv].data
-	means, variances := make([]float64, len(x)/width), make([]float64, len(x)/width)
-	for i, v := range x {
-		means[i/width] += v / float64(width)
-	}
-	for i, v := range x {
-		variances[i/width] += (v - means[i/width]) * (v - means[i/width]) / float64(width)
-	}
-	return r.tokens(len(means), width, func(t, i int) float64 { return (x[t*width+i] - means[t]) / math.Sqrt(variances[t]+float64(eps)) })
+func (r *reference) LayerNorm(x device.Value, width int, eps float32) device.Value {
+	return r.asPixels(x, width, func(x device.Value) device.Value { return r.ChannelNorm(x, device.NoParam, device.NoParam, eps) })
 }
 
 func (r *reference) GELU(x device.Value) device.Value {
@@ -117,14 +116,10 @@ func (r *reference) Multiply(xv, yv device.Value) device.Value {
 	return r.push(newTensor(x.C, x.H, x.W).fill(func(c, row, col int) float64 { return x.at(c, row, col) * y.at(c, row, col) }))
 }
 
-func (r *reference) SelfAttention(xv device.Value, width, heads int) device.Value {
-	x := r.values[xv].data
-	tokens := len(x) / (3 * width)
-	part := func(p int) device.Value {
-		return r.push(newTensor(width, 1, tokens).fill(func(c, _, t int) float64 { return x[(3*t+p)*width+c] }))
-	}
-	attended := r.Attention(part(0), part(1), part(2), heads)
-	return r.tokens(tokens, width, func(t, c int) float64 { return r.values[attended].at(c, 0, t) })
+func (r *reference) SelfAttention(x device.Value, width, heads int) device.Value {
+	return r.asPixels(x, 3*width, func(x device.Value) device.Value {
+		return r.Attention(r.Channels(x, 0, width), r.Channels(x, width, width), r.Channels(x, 2*width, width), heads)
+	})
 }
 
 func (r *reference) MixTokens(xv device.Value, wp device.ParamID) device.Value {

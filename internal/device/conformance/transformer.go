@@ -58,15 +58,20 @@ func (r *reference) BorrowWeights() {}
 
 func (r *reference) ChannelNorm(xv device.Value, gamma, beta device.ParamID, eps float32) device.Value {
 	x := r.values[xv]
+	pixels := x.H * x.W
+	means, variances := make([]float64, pixels), make([]float64, pixels)
+	for i, v := range x.data {
+		means[i%pixels] += v / float64(x.C)
+	}
+	for i, v := range x.data {
+		variances[i%pixels] += (v - means[i%pixels]) * (v - means[i%pixels]) / float64(x.C)
+	}
 	return r.push(newTensor(x.C, x.H, x.W).fill(func(c, row, col int) float64 {
-		mean, variance := 0.0, 0.0
-		for i := range x.C {
-			mean += x.at(i, row, col) / float64(x.C)
+		y := (x.at(c, row, col) - means[row*x.W+col]) / math.Sqrt(variances[row*x.W+col]+float64(eps))
+		if gamma != device.NoParam {
+			y *= r.weights[gamma].data[c]
 		}
-		for i := range x.C {
-			variance += (x.at(i, row, col) - mean) * (x.at(i, row, col) - mean) / float64(x.C)
-		}
-		return r.weights[gamma].data[c]*(x.at(c, row, col)-mean)/math.Sqrt(variance+float64(eps)) + r.weights[beta].data[c]
+		return y + r.bias(beta, c)
 	}))
 }
 

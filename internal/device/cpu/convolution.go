@@ -117,20 +117,11 @@ func (c *compiler) convolution(o *device.Convolution) step {
 		Cin: x.C, Cout: y.C, Taps: taps, Rows: y.H, Cols: y.W,
 		XBase: base, XChan: x.plane, XRow: o.Conv.Stride * x.row, XPix: o.Conv.Stride * lanes,
 		DstBase: y.base, DstChan: y.plane, DstRow: y.row, DstPix: lanes,
-	}, packing{param: o.W, cout: y.C, cin: x.C, taps: positions(len(taps)), kernel: len(taps)})
+	}, packing{param: o.W, cout: y.C, cin: x.C, taps: strided(len(taps), 1), kernel: len(taps)})
 	bias, add := c.raw(o.Bias), o.Accumulate
 	return func(s *stream) {
 		conv(s, y.buffer(s), x.buffer(s), bias.of(s), add)
 	}
-}
-
-// positions lists 0 to n-1.
-func positions(n int) []int32 {
-	p := make([]int32, n)
-	for i := range p {
-		p[i] = int32(i)
-	}
-	return p
 }
 
 // convolutionData runs one sub-convolution for each parity of input rows and

@@ -72,7 +72,7 @@ func (r *rewriting) fuseCovariances() {
 		if !fused[op] {
 			continue
 		}
-		if y := op.Writes()[0]; !r.named(y) && !slices.ContainsFunc(r.Ops, func(other device.Op) bool { return reads(other, y) }) {
+		if y := op.Writes()[0]; !r.Named(y) && !slices.ContainsFunc(r.Ops, func(other device.Op) bool { return reads(other, y) }) {
 			r.replace(op)
 		}
 	}

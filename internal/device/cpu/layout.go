@@ -52,13 +52,7 @@ func (l *layout) pixels() []int32 {
 }
 
 // channels lists the offsets of the first n channels.
-func (l *layout) channels(n int) []int32 {
-	c := make([]int32, n)
-	for i := range c {
-		c[i] = int32(i * l.plane)
-	}
-	return c
-}
+func (l *layout) channels(n int) []int32 { return strided(n, l.plane) }
 
 func (l *layout) extent() kernel.Extent { return kernel.Extent{C: l.C, H: l.H, W: l.W} }
 

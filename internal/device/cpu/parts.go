@@ -20,7 +20,7 @@ func (r *rewriting) findParts() {
 	uses, wholes := users(r.Ops), map[device.Value]bool{}
 	free := func(v device.Value) bool {
 		_, taken := r.parts[v]
-		return !taken && !r.named(v)
+		return !taken && !r.Named(v)
 	}
 	// An adapter may add to a value after op, where the copy that op makes must stay as it is.
 	final := func(v device.Value, op device.Op) bool {

@@ -59,7 +59,7 @@ func (r *rewriting) selfAttention(o *device.Attention, uses map[device.Value][]d
 	var layers [4]*device.Convolution
 	for i, v := range []device.Value{o.Q, o.K, o.V, o.Y} {
 		found := opsOf[*device.Convolution](uses[v])
-		if len(uses[v]) != 2 || len(found) != 1 || r.named(v) || writes(found[0], v) == (v == o.Y) {
+		if len(uses[v]) != 2 || len(found) != 1 || r.Named(v) || writes(found[0], v) == (v == o.Y) {
 			return a, false
 		}
 		layers[i] = found[0]
@@ -70,7 +70,7 @@ func (r *rewriting) selfAttention(o *device.Attention, uses map[device.Value][]d
 		return a, false
 	}
 	last := opsOf[*device.Convolution](x[len(x)-3:])
-	return a, len(last) == 3 && !r.named(a.q.X) && !slices.ContainsFunc(last, func(c *device.Convolution) bool { return !slices.Contains(layers[:3], c) })
+	return a, len(last) == 3 && !r.Named(a.q.X) && !slices.ContainsFunc(last, func(c *device.Convolution) bool { return !slices.Contains(layers[:3], c) })
 }
 
 // joinable reports whether the layers are square, with biases and weights of their own among all,

@@ -72,9 +72,3 @@ func users(ops []device.Op) map[device.Value][]device.Op {
 	}
 	return all
 }
-
-// named reports whether a value is an input or an output.
-func (r *rewriting) named(v device.Value) bool {
-	is := func(n device.NamedValue) bool { return n.Value == v }
-	return slices.ContainsFunc(r.Inputs, is) || slices.ContainsFunc(r.Outputs, is)
-}

@@ -13,8 +13,12 @@ const leastShare = 1536
 func (c *compiler) splittable(op device.Op) bool {
 	switch o := op.(type) {
 	case *tiledConvolution, *tokenwise, *device.Convolution, *device.GroupNorm, *device.Dense, *device.SelfAttention, *device.SelfAttentionBackward,
-		*device.ChannelNorm, *device.ChannelNormBackward, *device.GEGLU, *device.GEGLUBackward:
+		*device.GEGLU, *device.GEGLUBackward:
 		return true
+	case *device.LayerNorm:
+		return o.Tokens == 0
+	case *device.LayerNormBackward:
+		return o.Tokens == 0
 	case *device.Attention:
 		return c.byExample[o.P].Blocked
 	case *device.AttentionBackward:

@@ -25,7 +25,7 @@ func (r *rewriting) absorbSums() {
 func (r *rewriting) absorb(op device.Op, sum, y, other device.Value, field func(*tiledResult) *device.Value) bool {
 	uses := slices.DeleteFunc(slices.Clone(r.Ops), func(o device.Op) bool { return !reads(o, y) && !writes(o, y) })
 	conv, ok := uses[0].(*tiledConvolution)
-	if !ok || r.named(y) || y == other || y == sum || uses[len(uses)-1] != op {
+	if !ok || r.Named(y) || y == other || y == sum || uses[len(uses)-1] != op {
 		return false
 	}
 	result := &conv.results[slices.Index(conv.Writes(), y)]

@@ -30,13 +30,9 @@ func (c *compiler) tokenStep(op device.Op) step {
 	case *covarianceBackward:
 		return c.covarianceBackward(o)
 	case *device.LayerNorm:
-		y, x, stats := c.layout(o.Y), c.layout(o.X), c.layout(o.Stats)
-		n := kernel.LayerNorm{Tokens: o.Tokens, Width: x.C / o.Tokens, Eps: o.Eps}
-		return func(s *stream) { n.Forward(y.buffer(s), x.buffer(s), stats.buffer(s)) }
+		return c.layerNorm(o)
 	case *device.LayerNormBackward:
-		dx, dy, x, stats := c.layout(o.DX), c.layout(o.DY), c.layout(o.X), c.layout(o.Stats)
-		n := kernel.LayerNorm{Tokens: o.Tokens, Width: x.C / o.Tokens}
-		return func(s *stream) { n.Backward(dx.buffer(s), dy.buffer(s), x.buffer(s), stats.buffer(s), o.Accumulate) }
+		return c.layerNormBackward(o)
 	case *device.GELU:
 		y, x := c.layout(o.Y), c.layout(o.X)
 		return func(s *stream) { kernel.GELU(x.extent(), y.view(s), x.view(s)) }
@@ -55,6 +51,41 @@ func (c *compiler) tokenStep(op device.Op) step {
 		return c.mixTokens(o)
 	}
 	return nil
+}
+
+func (c *compiler) layerNorm(o *device.LayerNorm) step {
+	if o.Tokens > 0 {
+		return c.allTokens(o, o.Tokens)
+	}
+	y, x, gamma, beta, n := c.layout(o.Y), c.layout(o.X), c.raw(o.Gamma), c.raw(o.Beta), c.channelNorm(o.X, o.Eps)
+	return func(s *stream) { n(s).Forward(y.view(s), x.view(s), gamma.of(s), beta.of(s), s.scratch) }
+}
+
+func (c *compiler) layerNormBackward(o *device.LayerNormBackward) step {
+	if o.Tokens > 0 {
+		return c.allTokens(o, o.Tokens)
+	}
+	dx, dy, x, gamma, n := c.layout(o.DX), c.layout(o.DY), c.layout(o.X), c.raw(o.Gamma), c.channelNorm(o.X, o.Eps)
+	return func(s *stream) {
+		n(s).Backward(dx.view(s), dy.view(s), x.view(s), gamma.of(s), s.scratch, o.Accumulate)
+	}
+}
+
+func (c *compiler) channelNorm(x device.Value, eps float32) func(*stream) kernel.ChannelNorm {
+	n := kernel.ChannelNorm{Extent: c.layout(x).extent(), Eps: eps}
+	c.scratch = max(c.scratch, n.ScratchLen())
+	return func(s *stream) kernel.ChannelNorm {
+		return kernel.ChannelNorm{Extent: n.Extent, Eps: eps, Share: s.share}
+	}
+}
+
+// allTokens is the step of an op that takes its tokens as one group.
+func (c *compiler) allTokens(op device.Op, tokens int) step {
+	f := c.groupStep(op, func(v device.Value) window {
+		l := c.layout(v)
+		return func(g tokenGroup) []float32 { return l.buffer(g.stream) }
+	})
+	return func(s *stream) { f(tokenGroup{s, 0, tokens}) }
 }
 
 func (c *compiler) multiply(o *device.Multiply) step {

@@ -64,7 +64,7 @@ func (r *rewriting) joinTokenwise() {
 		outside := func(op device.Op) bool { return !slices.Contains(run.ops, op) }
 		sort := func(list *[]device.Value, values []device.Value) {
 			for _, v := range values {
-				if r.named(v) || shared[v] || slices.ContainsFunc(uses[v], outside) {
+				if r.Named(v) || shared[v] || slices.ContainsFunc(uses[v], outside) {
 					*list = append(*list, v)
 				} else if !slices.Contains(run.local, v) {
 					run.local = append(run.local, v)

@@ -8,14 +8,6 @@ import (
 // transformerStep returns nil for an op that it does not know.
 func (c *compiler) transformerStep(op device.Op) step {
 	switch o := op.(type) {
-	case *device.ChannelNorm:
-		y, x, gamma, beta, n := c.layout(o.Y), c.layout(o.X), c.raw(o.Gamma), c.raw(o.Beta), c.channelNorm(o.X, o.Eps)
-		return func(s *stream) { n(s).Forward(y.view(s), x.view(s), gamma.of(s), beta.of(s), s.scratch) }
-	case *device.ChannelNormBackward:
-		dx, dy, x, gamma, n := c.layout(o.DX), c.layout(o.DY), c.layout(o.X), c.raw(o.Gamma), c.channelNorm(o.X, o.Eps)
-		return func(s *stream) {
-			n(s).Backward(dx.view(s), dy.view(s), x.view(s), gamma.of(s), s.scratch, o.Accumulate)
-		}
 	case *device.GEGLU:
 		y, x := c.layout(o.Y), c.layout(o.X)
 		return func(s *stream) { kernel.GEGLU(y.extent(), y.view(s), x.view(s), s.share) }
@@ -26,14 +18,6 @@ func (c *compiler) transformerStep(op device.Op) step {
 		return c.sequence(o)
 	}
 	return nil
-}
-
-func (c *compiler) channelNorm(x device.Value, eps float32) func(*stream) kernel.ChannelNorm {
-	n := kernel.ChannelNorm{Extent: c.layout(x).extent(), Eps: eps}
-	c.scratch = max(c.scratch, n.ScratchLen())
-	return func(s *stream) kernel.ChannelNorm {
-		return kernel.ChannelNorm{Extent: n.Extent, Eps: eps, Share: s.share}
-	}
 }
 
 func (c *compiler) sequence(o *device.Sequence) step {

@@ -1,6 +1,8 @@
 package cuda
 
 import (
+	"cmp"
+
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cuda/driver"
 )
@@ -40,7 +42,9 @@ func sensitive(l *device.OpList) map[device.Value]bool {
 		case *device.Patches:
 			found[o.X], found[o.Y] = true, true
 		case *device.LayerNorm:
-			found[o.X] = true
+			if o.Tokens > 0 {
+				found[o.X] = true
+			}
 		}
 	}
 	return found
@@ -65,9 +69,9 @@ func (c *compiler) tokenStep(op device.Op) step {
 	case *device.Dense:
 		return c.dense(o)
 	case *device.LayerNorm:
-		return c.layerNorm("layer_norm", layerNorm{o.X, o.Y, o.Y, o.Stats, device.NoParam, device.NoParam, o.Tokens, o.Eps, false})
+		return c.layerNorm("layer_norm", *o, o.Y, false)
 	case *device.LayerNormBackward:
-		return c.layerNorm("layer_norm_backward", layerNorm{o.X, o.DY, o.DX, o.Stats, device.NoParam, device.NoParam, o.Tokens, 0, o.Accumulate})
+		return c.layerNorm("layer_norm_backward", device.LayerNorm{Y: o.DY, Stats: o.Stats, X: o.X, Gamma: o.Gamma, Beta: device.NoParam, Tokens: o.Tokens, Eps: o.Eps}, o.DX, o.Accumulate)
 	case *device.GELU:
 		return c.pointwise("gelu", o.Y, o.X, device.NoValue, 0, false)
 	case *device.GELUBackward:
@@ -103,20 +107,13 @@ func (c *compiler) dense(o *device.Dense) step {
 	}
 }
 
-// layerNorm is that of a sequence's tokens or of an image's pixels, in either direction: y is the result, or its gradient.
-type layerNorm struct {
-	x, y, dx, stats device.Value
-	gamma, beta     device.ParamID
-	tokens          int
-	eps             float32
-	accumulate      bool
-}
-
 // warpEach is a grid with a warp for each of so many rows.
 func warpEach(rows int) [3]int { return [3]int{(rows + 7) / 8, 1, 1} }
 
-func (c *compiler) layerNorm(kernel string, n layerNorm) step {
-	x, y, dx, rows := c.tokens(n.x, n.tokens), c.tokens(n.y, n.tokens), c.tokens(n.dx, n.tokens), c.pass*n.tokens
+// layerNorm serves both directions: n.Y is the result, or its gradient.
+func (c *compiler) layerNorm(kernel string, n device.LayerNorm, written device.Value, accumulate bool) step {
+	tokens := cmp.Or(n.Tokens, c.layout(n.X).rows)
+	x, y, dx, rows := c.tokens(n.X, tokens), c.tokens(n.Y, tokens), c.tokens(written, tokens), c.pass*tokens
 	return func(s *stream) {
 		launch(s, kernel, warpEach(rows), 0, struct { // kernels' LayerNorm
 			x, y, dx, stats        tensor
@@ -124,7 +121,7 @@ func (c *compiler) layerNorm(kernel string, n layerNorm) step {
 			rows, tokens, channels int32
 			eps                    float32
 			accumulate, _          int32
-		}{x.of(s), y.of(s), dx.of(s), s.optional(n.stats), s.raw(n.gamma), s.raw(n.beta), int32(rows), int32(n.tokens), int32(x.C), n.eps, flag(n.accumulate), 0})
+		}{x.of(s), y.of(s), dx.of(s), s.optional(n.Stats), s.raw(n.Gamma), s.raw(n.Beta), int32(rows), int32(tokens), int32(x.C), n.Eps, flag(accumulate), 0})
 	}
 }
 

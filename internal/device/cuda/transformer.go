@@ -10,10 +10,6 @@ import (
 // transformerStep returns nil for an op that it does not know.
 func (c *compiler) transformerStep(op device.Op) step {
 	switch o := op.(type) {
-	case *device.ChannelNorm:
-		return c.layerNorm("layer_norm", layerNorm{o.X, o.Y, o.Y, device.NoValue, o.Gamma, o.Beta, c.layout(o.X).rows, o.Eps, false})
-	case *device.ChannelNormBackward:
-		return c.layerNorm("layer_norm_backward", layerNorm{o.X, o.DY, o.DX, device.NoValue, o.Gamma, device.NoParam, c.layout(o.X).rows, o.Eps, o.Accumulate})
 	case *device.GEGLU:
 		return c.gated("geglu", o.X, o.Y, o.Y)
 	case *device.GEGLUBackward:
