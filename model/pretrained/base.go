@@ -108,7 +108,8 @@ type Base struct {
 	Encoder *encoder.Encoder
 	Public  *PublicImages
 	// Knowledge is a hash of the two files, "" without them.
-	Knowledge string
+	Knowledge      string
+	knowledgeFiles map[string][]byte // as they were read
 
 	usual []int // the shape at which diffusers draws, if config.json states another
 	// Licence is the text that goes with every copy of the base; empty if its folder names none.
@@ -412,7 +413,7 @@ func (b *Base) Save(folder string) error {
 	if err := disk.Write(filepath.Join(folder, traitsFile), append(content, '\n')); err != nil {
 		return err
 	}
-	if err := cmp.Or(b.SaveKnowledge(folder), b.saveLicence(folder)); err != nil {
+	if err := cmp.Or(b.saveKnowledge(folder), b.saveLicence(folder)); err != nil {
 		return err
 	}
 	if b.Autoencoder != nil {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/format/safetensors"
-	"github.com/dploda/dploda/internal/nn/encoder"
 )
 
 // PublicImages are a pool of public images that a base brings along. Runs may hand some of
@@ -46,24 +45,6 @@ func IsPublicImages(metadata map[string]string) bool { return metadata[keyImages
 // maxPublicImages bounds the file, in bytes: 130,000 images of 32x32 in colour.
 const maxPublicImages = 512 << 20
 
-// NewPublicImages keeps the images of data with these ids.
-func NewPublicImages(data dataset.Dataset, ids []int, source, licence string) (*PublicImages, error) {
-	c, h, w := data.Shape()
-	if size := len(ids) * (c*h*w + 4 + 2*encoder.Directions); size > maxPublicImages-1<<20 {
-		return nil, fmt.Errorf("%d images take %d MB, and a base keeps at most %d: keep fewer", len(ids), size>>20, maxPublicImages>>20)
-	}
-	pixels, classes := make([]uint8, 0, len(ids)*c*h*w), make([]uint16, len(ids))
-	for i, id := range ids {
-		pixels, classes[i] = append(pixels, data.Image(id)...), uint16(data.Label(id))
-	}
-	m, err := dataset.NewMemory(c, h, w, data.Classes(), pixels, classes)
-	if err != nil {
-		return nil, err
-	}
-	p := &PublicImages{Memory: m, Source: source, Licence: licence}
-	return p, p.check()
-}
-
 func (p *PublicImages) check() error {
 	for _, said := range []struct{ what, text string }{{"source", p.Source}, {"licence", p.Licence}} {
 		if strings.TrimSpace(said.text) == "" || strings.ContainsFunc(said.text, unicode.IsControl) {
@@ -76,30 +57,7 @@ func (p *PublicImages) check() error {
 	return nil
 }
 
-// Encode returns the file. Equal images give equal bytes.
-func (p *PublicImages) Encode() ([]byte, error) {
-	c, h, w := p.Shape()
-	names, err := json.Marshal(p.Classes())
-	if err != nil {
-		return nil, err
-	}
-	n := p.Len()
-	pixels, classes := make([]uint8, 0, n*c*h*w), make([]float32, n)
-	for i := range n {
-		pixels, classes[i] = append(pixels, p.Image(i)...), float32(p.Label(i))
-	}
-	tensors := []safetensors.Tensor{
-		{Name: images, Dims: []int{n, c, h, w}, Bytes: pixels}, {Name: labels, Dims: []int{n}, Data: classes},
-	}
-	metadata := map[string]string{keyImages: imagesFormat, keySource: p.Source, keyLicence: p.Licence, keyClasses: string(names)}
-	if p.Features != nil {
-		tensors = append(tensors, safetensors.Tensor{Name: features, Dims: []int{n, len(p.Features[0])}, Data: slices.Concat(p.Features...), Half: true})
-		metadata[keyEncoder] = p.Encoder
-	}
-	return safetensors.Encode(tensors, metadata)
-}
-
-// ParsePublicImages reads what Encode returned.
+// ParsePublicImages reads a base's [ImagesFile].
 func ParsePublicImages(content []byte) (*PublicImages, error) {
 	tensors, metadata, err := safetensors.DecodeSome(content, func(string) bool { return true })
 	if err != nil {

@@ -22,6 +22,7 @@ const (
 // loadKnowledge reads the two files, where they are there.
 func (b *Base) loadKnowledge(folder string) error {
 	var all []byte
+	b.knowledgeFiles = map[string][]byte{}
 	for _, f := range []struct {
 		name  string
 		most  int64
@@ -41,8 +42,8 @@ func (b *Base) loadKnowledge(folder string) error {
 		if err := f.parse(content); err != nil {
 			return fmt.Errorf("%s: %w; bring it back, or remove it", path, err)
 		}
-		sum := sha256.Sum256(content)
-		all = fmt.Appendf(all, "%s %x\n", f.name, sum)
+		b.knowledgeFiles[f.name] = content
+		all = fmt.Appendf(all, "%s %x\n", f.name, sha256.Sum256(content))
 	}
 	if all != nil {
 		sum := sha256.Sum256(all)
@@ -75,29 +76,11 @@ func (b *Base) PublicFeatures(e *encoder.Encoder) ([][]float32, error) {
 	return nil, fmt.Errorf("base %s brings no public images with its encoder's features: give its run's base with --base", b.Source)
 }
 
-// SaveKnowledge writes the encoder and the images, those that there are, into the folder of
-// the base's network.
-func (b *Base) SaveKnowledge(folder string) error {
-	if err := b.checkKnowledge(folder); err != nil {
-		return err
-	}
-	if b.Encoder != nil {
-		if err := write(filepath.Join(folder, EncoderFile), b.Encoder.Encode); err != nil {
+func (b *Base) saveKnowledge(folder string) error {
+	for name, content := range b.knowledgeFiles {
+		if err := disk.Write(filepath.Join(folder, name), content); err != nil {
 			return err
 		}
 	}
-	if b.Public != nil {
-		if err := write(filepath.Join(folder, ImagesFile), b.Public.Encode); err != nil {
-			return err
-		}
-	}
-	return disk.SyncFolder(folder)
-}
-
-func write(path string, encode func() ([]byte, error)) error {
-	content, err := encode()
-	if err != nil {
-		return err
-	}
-	return disk.Write(path, content)
+	return nil
 }

@@ -6,52 +6,37 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/format/safetensors"
-	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/nn/encoder"
 )
 
-// noise are random grey images of two classes.
-func noise(t *testing.T, n, side int) dataset.Dataset {
-	t.Helper()
-	pixels, labels := make([]uint8, n*side*side), make([]uint16, n)
-	s := draws.New(draws.SeedKey(1, "pool")).Stream(0, 0, draws.Noise)
+// publicImages are the tensors and metadata of three grey images of two classes.
+func publicImages() ([]safetensors.Tensor, map[string]string) {
+	pixels := make([]uint8, 3*28*28)
 	for i := range pixels {
-		pixels[i] = uint8(s.Uint64())
+		pixels[i] = uint8(i / (28 * 28))
 	}
-	for i := range labels {
-		labels[i] = uint16(i % 2)
-	}
-	m, err := dataset.NewMemory(1, side, side, []string{"even", "odd"}, pixels, labels)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return m
+	return []safetensors.Tensor{{Name: labels, Dims: []int{3}, Data: []float32{0, 1, 0}}, {Name: images, Dims: []int{3, 1, 28, 28}, Bytes: pixels}},
+		map[string]string{keyImages: imagesFormat, keySource: "drawn", keyLicence: "CC0", keyClasses: `["even","odd"]`}
 }
 
-// knowing is the demo's base in a folder, with an encoder and public images.
+// knowing is the demo's base with an encoder and public images, saved again in a folder.
 func knowing(t *testing.T) (folder string, plain, b *Base) {
 	t.Helper()
 	plain, err := Load("builtin:demo")
-	if err != nil {
-		t.Fatal(err)
-	}
-	saved := *plain
-	images := noise(t, 64, 28)
-	if saved.Encoder, err = encoder.Shipped(); err != nil {
-		t.Fatal(err)
-	}
-	if saved.Public, err = NewPublicImages(images, []int{5, 2, 60}, "drawn", "CC0"); err != nil {
-		t.Fatal(err)
-	}
-	folder = t.TempDir()
-	if err := saved.Save(folder); err != nil {
-		t.Fatal(err)
-	}
-	if b, err = Load(folder); err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
+	edges, err := os.ReadFile("../../internal/nn/encoder/edges.safetensors")
+	must(t, err)
+	first, folder := t.TempDir(), t.TempDir()
+	tensors, metadata := publicImages()
+	must(t, plain.Save(first))
+	must(t, os.WriteFile(filepath.Join(first, EncoderFile), edges, 0o600))
+	must(t, safetensors.Write(filepath.Join(first, ImagesFile), tensors, metadata))
+	b, err = Load(first)
+	must(t, err)
+	must(t, b.Save(folder))
+	b, err = Load(folder)
+	must(t, err)
 	return folder, plain, b
 }
 
@@ -64,13 +49,13 @@ func TestABaseBringsItsKnowledge(t *testing.T) {
 	if saved, err := encoder.Shipped(); err != nil || b.Encoder == nil || b.Encoder.Hash != saved.Hash {
 		t.Errorf("the encoder is not the one that was saved: %v", err)
 	}
-	p, images := b.Public, noise(t, 64, 28)
+	p := b.Public
 	if p == nil || p.Len() != 3 || p.Source != "drawn" || p.Licence != "CC0" || p.Classes()[1] != "odd" {
 		t.Fatalf("images %+v", p)
 	}
-	for i, id := range []int{5, 2, 60} {
-		if string(p.Image(i)) != string(images.Image(id)) || p.Label(i) != id%2 {
-			t.Errorf("image %d is not that with the number %d", i, id)
+	for i := range 3 {
+		if int(p.Image(i)[0]) != i || p.Label(i) != i%2 {
+			t.Errorf("image %d is another", i)
 		}
 	}
 	files, err := filesOf(folder)
@@ -87,7 +72,7 @@ func TestABaseBringsItsKnowledge(t *testing.T) {
 }
 
 func TestKnowledgeRefused(t *testing.T) {
-	folder, _, b := knowing(t)
+	folder, _, _ := knowing(t)
 	images := filepath.Join(folder, ImagesFile)
 	for want, change := range map[string]func(tensors []safetensors.Tensor, metadata map[string]string){
 		"need their licence in one line": func(_ []safetensors.Tensor, m map[string]string) { m[keyLicence] = " " },
@@ -97,14 +82,7 @@ func TestKnowledgeRefused(t *testing.T) {
 		"outside 0 to 1":                 func(s []safetensors.Tensor, _ map[string]string) { s[0].Data[1] = 2 },
 		"its images are of 1x14x56":      func(s []safetensors.Tensor, _ map[string]string) { s[1].Dims = []int{3, 1, 14, 56} },
 	} {
-		content, err := b.Public.Encode()
-		if err != nil {
-			t.Fatal(err)
-		}
-		tensors, metadata, err := safetensors.DecodeSome(content, func(string) bool { return true })
-		if err != nil {
-			t.Fatal(err)
-		}
+		tensors, metadata := publicImages()
 		change(tensors, metadata)
 		if err := safetensors.Write(images, tensors, metadata); err != nil {
 			t.Fatal(err)
@@ -112,8 +90,5 @@ func TestKnowledgeRefused(t *testing.T) {
 		if _, err := Load(folder); err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), images) {
 			t.Errorf("error %v, not %q", err, want)
 		}
-	}
-	if _, err := NewPublicImages(noise(t, 4, 28), []int{1}, "x", ""); err == nil {
-		t.Error("images without a licence are taken")
 	}
 }

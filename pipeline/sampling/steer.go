@@ -165,11 +165,11 @@ func change(before, after dataset.Dataset) float64 {
 func distances(ctx context.Context, judge *encoder.Network, g *sampler.Generator, others, before, after dataset.Dataset) (was, is float64, _ error) {
 	var fitted []*classifier.Gaussian
 	for _, set := range []dataset.Dataset{others, before, after} {
-		rows, err := judge.Table(ctx, g.Device, g.Threads, set)
+		fit, err := classifier.FitFeatures(ctx, g.Device, g.Threads, judge, set)
 		if err != nil {
 			return 0, 0, err
 		}
-		fitted = append(fitted, classifier.NewGaussian(rows))
+		fitted = append(fitted, fit)
 	}
 	was, err := classifier.Frechet(fitted[0], fitted[1])
 	if err == nil {

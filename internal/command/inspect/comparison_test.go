@@ -6,8 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/nn/encoder"
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/model/pretrained"
 )
 
@@ -46,14 +45,15 @@ func TestKnowledgeOfABase(t *testing.T) {
 	must(os.CopyFS(folder, os.DirFS(filepath.Join("..", "..", "..", "cmd", "dploda", "testdata", "base"))))
 	b, err := pretrained.Load(folder)
 	must(err)
-	b.Encoder, err = encoder.Shipped()
+	edges, err := os.ReadFile("../../nn/encoder/edges.safetensors")
 	must(err)
+	must(os.WriteFile(filepath.Join(folder, pretrained.EncoderFile), edges, 0o600))
 	i := b.Traits.Image
-	data, err := dataset.NewMemory(i[0], i[1], i[2], []string{"a", "b"}, make([]uint8, 2*i[0]*i[1]*i[2]), []uint16{0, 1})
+	must(safetensors.Write(filepath.Join(folder, pretrained.ImagesFile), []safetensors.Tensor{
+		{Name: "images", Dims: []int{2, i[0], i[1], i[2]}, Bytes: make([]uint8, 2*i[0]*i[1]*i[2])}, {Name: "labels", Dims: []int{2}, Data: []float32{0, 1}},
+	}, map[string]string{"dploda.public_images": "1", "dploda.source": "a drawer", "dploda.licence": "CC0", "dploda.classes": `["a","b"]`}))
+	b, err = pretrained.Load(folder)
 	must(err)
-	b.Public, err = pretrained.NewPublicImages(data, []int{0, 1}, "a drawer", "CC0")
-	must(err)
-	must(b.SaveKnowledge(folder))
 	says(t, filepath.Join(folder, pretrained.EncoderFile), "an encoder with ", b.Encoder.Name)
 	says(t, filepath.Join(folder, pretrained.ImagesFile), "2 public images from a drawer", "CC0")
 	says(t, folder, "a base model", "an encoder with ", "2 public images from a drawer", "CC0")

@@ -337,8 +337,8 @@ func (f *featuresFacts) rows(t *terminal.Table) {
 	t.Row("images", "%d x %d x %d (channels, height, width)", f.Image[0], f.Image[1], f.Image[2])
 }
 
-func describeFeatures(path string, f *classifier.Features) *featuresFacts {
-	return &featuresFacts{header{"features", path}, f.PublicData, [3]int{f.Shape.C, f.Shape.H, f.Shape.W}, f.Dimensions()}
+func describeFeatures(path string, f *encoder.Network) *featuresFacts {
+	return &featuresFacts{header{"features", path}, f.Name, [3]int{f.Input.C, f.Input.H, f.Input.W}, f.Width()}
 }
 
 // sectionsFacts is a checkpoint or a noised sum of the coordinator. Its values

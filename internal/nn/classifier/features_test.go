@@ -44,8 +44,8 @@ func TestFeaturesAreTheClassifiersOwn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if f.PublicData != "bars" || f.Dimensions() != 128 {
-		t.Errorf("%d features of %q", f.Dimensions(), f.PublicData)
+	if f.Name != "bars" || f.Width() != 128 {
+		t.Errorf("%d features of %q", f.Width(), f.Name)
 	}
 	params := trained.net.gradient.Params()
 	linear, bias := params[len(params)-2], params[len(params)-1]
@@ -53,7 +53,7 @@ func TestFeaturesAreTheClassifiersOwn(t *testing.T) {
 	for i := range 4 {
 		image := makeBars(4, 1, 9, 5).Image(i)
 		twice.pixels, twice.labels = [][]uint8{image, image}, []int{0, 0}
-		g, err := f.Gaussian(context.Background(), cpu.New(), 1, twice)
+		g, err := FitFeatures(t.Context(), cpu.New(), 1, f, twice)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -85,7 +85,7 @@ func TestDistanceTellsBarsFromNoise(t *testing.T) {
 		t.Fatal(err)
 	}
 	fit := func(images Images, threads int) *Gaussian {
-		g, err := f.Gaussian(context.Background(), cpu.New(), threads, images)
+		g, err := FitFeatures(t.Context(), cpu.New(), threads, f, images)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -130,8 +130,8 @@ func TestBadFeaturesAreRefused(t *testing.T) {
 		"features format \"2\"":         encode(func(m map[string]string) { m[keyFeatures] = "2" }, tensors),
 		"not three numbers":             encode(func(m map[string]string) { m[keyImage] = "big" }, tensors),
 		"sides of 8 to 64 pixels":       encode(func(m map[string]string) { m[keyImage] = "1 900000 900000" }, tensors),
-		"no tensor \"conv1.weight\" of": encode(func(m map[string]string) { m[keyImage] = "3 9 9" }, tensors),
-		"no tensor \"conv3.weight\" of": encode(same, tensors[:4]),
+		"\"conv1.weight\" has the dim":  encode(func(m map[string]string) { m[keyImage] = "3 9 9" }, tensors),
+		"\"conv3.weight\" of a cnn is":  encode(same, tensors[:4]),
 		"header":                        content[:100],
 	} {
 		if _, err := ParseFeatures(content); err == nil || !strings.Contains(err.Error(), want) {
@@ -142,8 +142,8 @@ func TestBadFeaturesAreRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, images := range []*bars{makeBars(9, 1, 8, 1), makeBars(1, 1, 9, 1)} {
-		if _, err := f.Gaussian(context.Background(), cpu.New(), 1, images); err == nil {
+	for _, images := range []*bars{makeBars(9, 3, 9, 1), makeBars(1, 1, 9, 1)} {
+		if _, err := FitFeatures(t.Context(), cpu.New(), 1, f, images); err == nil {
 			t.Errorf("%d images of side %d were accepted", images.Len(), images.side)
 		}
 	}
@@ -160,7 +160,7 @@ func FuzzParseFeatures(f *testing.F) {
 	f.Add(content[:1000])
 	f.Add(bytes.Replace(content, []byte("1 9 9"), []byte("3 8 9"), 1))
 	f.Fuzz(func(t *testing.T, content []byte) {
-		if got, err := ParseFeatures(content); err == nil && got.Fits(got.Shape) != nil {
+		if got, err := ParseFeatures(content); err == nil && got.Fits(got.Input) != nil {
 			t.Error("features do not fit their own images")
 		}
 	})

@@ -8,12 +8,6 @@ import "github.com/dploda/dploda/internal/device"
 // privacy (Tramèr, Boneh 2021, arXiv 2011.11660).
 const edges = "edges"
 
-const (
-	orientations = 6
-	waveletSide  = 5
-	cellsASide   = 7
-	// brightness weighs the image itself against the wavelets' responses, which are small.
-	brightness = 1.0 / 16
-)
+const cellsASide = 7
 
 func edgeLayers(g *graph, x device.Value) device.Value { return g.ReLU(g.conv(x, "wavelets", 1)) }

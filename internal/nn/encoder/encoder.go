@@ -5,6 +5,8 @@ package encoder
 
 import (
 	"context"
+	"math"
+	"slices"
 
 	"gonum.org/v1/gonum/mat"
 
@@ -21,9 +23,6 @@ type Encoder struct {
 	whitening [][]float32 // for each pooled feature what it adds to each dimension
 }
 
-// Directions is how many directions of the features are kept at most.
-const Directions = 512
-
 // Dimensions is the length of an image's vector. The first dimensions are those in which the
 // public images differ most.
 func (e *Encoder) Dimensions() int { return len(e.whitening[0]) }
@@ -31,12 +30,12 @@ func (e *Encoder) Dimensions() int { return len(e.whitening[0]) }
 // Mapper is an encoder on a device. One call at a time.
 type Mapper struct {
 	encoder *Encoder
-	network *Prepared
+	network *prepared
 }
 
 // On puts the encoder on a device.
 func (e *Encoder) On(dev device.Device, threads int) (*Mapper, error) {
-	network, err := e.Prepare(dev, threads)
+	network, err := e.prepare(dev, threads)
 	return &Mapper{e, network}, err
 }
 
@@ -46,7 +45,7 @@ func (e *Encoder) On(dev device.Device, threads int) (*Mapper, error) {
 // private image.
 func (m *Mapper) Features(ctx context.Context, images Images, ids []int) ([][]float32, error) {
 	vectors := make([][]float32, len(ids))
-	return vectors, m.network.unchecked(ctx, images, ids, func(i int, features []float64) error {
+	return vectors, m.network.pooled(ctx, images, ids, func(i int, features []float64) error {
 		vectors[i] = m.encoder.whitened(features)
 		return nil
 	})
@@ -72,8 +71,15 @@ func All(images Images) []int {
 
 // Table has a row of pooled features for each image, of which there must be one.
 func (n *Network) Table(ctx context.Context, dev device.Device, threads int, images Images) (*mat.Dense, error) {
+	r, err := n.prepare(dev, threads)
+	if err != nil {
+		return nil, err
+	}
 	rows := mat.NewDense(images.Len(), n.Width(), nil)
-	return rows, n.Pooled(ctx, dev, threads, images, All(images), func(i int, features []float64) error {
+	return rows, r.pooled(ctx, images, All(images), func(i int, features []float64) error {
+		if slices.ContainsFunc(features, func(v float64) bool { return math.IsNaN(v) || math.IsInf(v, 0) }) {
+			return errNoNumber
+		}
 		rows.SetRow(i, features)
 		return nil
 	})

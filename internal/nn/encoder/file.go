@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,46 +37,7 @@ const (
 // IsEncoder says whether a safetensors file with such metadata is an encoder's.
 func IsEncoder(metadata map[string]string) bool { return metadata[keyFormat] != "" }
 
-// Encode returns the encoder's file. Equal encoders give equal bytes.
-func (e *Encoder) Encode() ([]byte, error) {
-	i := e.Input
-	metadata := map[string]string{
-		keyFormat: format, keyArchitecture: e.Architecture, keyName: e.Name, keyLicence: e.Licence,
-		keyImage: fmt.Sprintf(imageFormat, i.C, i.H, i.W),
-	}
-	if e.stages > 0 {
-		metadata[keyFormat], metadata[keyStages] = cutFormat, strconv.Itoa(e.stages)
-	}
-	content, err := safetensors.Encode(e.tensors(), metadata)
-	if err == nil && len(content) > MaxSize {
-		err = fmt.Errorf("%s takes %d MB as an encoder, and %d are allowed; take a smaller one", e.Name, len(content)>>20, MaxSize>>20)
-	}
-	return content, err
-}
-
-func (e *Encoder) tensors() []safetensors.Tensor {
-	rows := make([]float32, 0, e.Dimensions()*len(e.center))
-	for i := range e.Dimensions() {
-		for _, weights := range e.whitening {
-			rows = append(rows, weights[i])
-		}
-	}
-	list := []safetensors.Tensor{
-		{Name: imageMean, Dims: []int{len(e.mean)}, Data: e.mean},
-		{Name: imageStd, Dims: []int{len(e.std)}, Data: e.std},
-		{Name: center, Dims: []int{len(e.center)}, Data: e.center},
-		{Name: whitening, Dims: []int{e.Dimensions(), len(e.center)}, Data: rows},
-	}
-	for _, name := range slices.Sorted(maps.Keys(e.weights)) {
-		t := e.weights[name]
-		t.Name = networkPrefix + name
-		t.Half = !slices.ContainsFunc(t.Data, func(v float32) bool { return v != safetensors.Half(v) })
-		list = append(list, t)
-	}
-	return list
-}
-
-// Parse reads what Encode returned.
+// Parse reads an encoder's file.
 func Parse(content []byte) (*Encoder, error) {
 	tensors, metadata, err := safetensors.Decode(content)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strconv"
 
 	"gonum.org/v1/gonum/mat"
 
@@ -15,6 +16,49 @@ import (
 )
 
 // Tests make their encoders as the stored ones were made.
+
+const (
+	Directions   = 512 // of the features that are kept at most
+	orientations = 6
+	waveletSide  = 5
+	// brightness weighs the image itself against the wavelets' responses, which are small.
+	brightness = 1.0 / 16
+)
+
+// Encode returns the encoder's file. Equal encoders give equal bytes.
+func (e *Encoder) Encode() ([]byte, error) {
+	i := e.Input
+	metadata := map[string]string{
+		keyFormat: format, keyArchitecture: e.Architecture, keyName: e.Name, keyLicence: e.Licence,
+		keyImage: fmt.Sprintf(imageFormat, i.C, i.H, i.W),
+	}
+	if e.stages > 0 {
+		metadata[keyFormat], metadata[keyStages] = cutFormat, strconv.Itoa(e.stages)
+	}
+	return safetensors.Encode(e.tensors(), metadata)
+}
+
+func (e *Encoder) tensors() []safetensors.Tensor {
+	rows := make([]float32, 0, e.Dimensions()*len(e.center))
+	for i := range e.Dimensions() {
+		for _, weights := range e.whitening {
+			rows = append(rows, weights[i])
+		}
+	}
+	list := []safetensors.Tensor{
+		{Name: imageMean, Dims: []int{len(e.mean)}, Data: e.mean},
+		{Name: imageStd, Dims: []int{len(e.std)}, Data: e.std},
+		{Name: center, Dims: []int{len(e.center)}, Data: e.center},
+		{Name: whitening, Dims: []int{e.Dimensions(), len(e.center)}, Data: rows},
+	}
+	for _, name := range slices.Sorted(maps.Keys(e.weights)) {
+		t := e.weights[name]
+		t.Name = networkPrefix + name
+		t.Half = !slices.ContainsFunc(t.Data, func(v float32) bool { return v != safetensors.Half(v) })
+		list = append(list, t)
+	}
+	return list
+}
 
 // Fit whitens a network's features on public images, and returns their vectors as well. The
 // encoder has the network's weights in half precision, as its file keeps them.

@@ -26,14 +26,14 @@ func (p pictures) Image(i int) []uint8 {
 }
 
 // pooled are the features of all images, on two threads.
-func pooled(t *testing.T, n *Network, images Images, ids []int) [][]float64 {
+func pooled(t *testing.T, n *Network, images Images) (rows [][]float64) {
 	t.Helper()
-	rows := make([][]float64, len(ids))
-	if err := n.Pooled(t.Context(), cpu.New(), 2, images, ids, func(i int, f []float64) error {
-		rows[i] = f
-		return nil
-	}); err != nil {
+	table, err := n.Table(t.Context(), cpu.New(), 2, images)
+	if err != nil {
 		t.Fatal(err)
+	}
+	for i := range images.Len() {
+		rows = append(rows, table.RawRowView(i))
 	}
 	return rows
 }
@@ -78,7 +78,7 @@ func compareWithGolden(t *testing.T, folder, golden string) {
 		if _, err := fmt.Sscan(shape, &images.c, &images.h, &images.w); err != nil {
 			t.Fatal(err)
 		}
-		for i, got := range pooled(t, n, images, All(images)) {
+		for i, got := range pooled(t, n, images) {
 			closeTo(t, fmt.Sprintf("%s, image %d of %s", folder, i, shape), got, want.Data[i*n.Width():(i+1)*n.Width()])
 			compared++
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/format/safetensors"
 )
 
 // SmallCNN is the architecture of the convolutions that 'dploda features' trains.
@@ -86,10 +87,20 @@ func (r resNet) block(g *graph, x device.Value, name string, stride int) device.
 	return g.ReLU(g.Add(h, x))
 }
 
-// smallCNN is three times convolution 3x3, ReLU and 2x2 maximum.
+// smallCNN is three times convolution 3x3, 2x2 maximum and ReLU.
 func smallCNN(g *graph, x device.Value) device.Value {
 	for i := range 3 {
-		x = g.MaxPool2(g.ReLU(g.conv(x, fmt.Sprintf("conv%d", i+1), 1)))
+		x = g.ReLU(g.MaxPool2(g.conv(x, fmt.Sprintf("conv%d", i+1), 1)))
 	}
 	return x
+}
+
+// NewSmallCNN is the network with these weights, which takes pixels in [-1, 1].
+func NewSmallCNN(trainedOn string, input device.Shape, weights []safetensors.Tensor) (*Network, error) {
+	half := slices.Repeat([]float32{0.5}, input.C)
+	n := &Network{Architecture: SmallCNN, Name: trainedOn, Input: input, mean: half, std: half, weights: map[string]safetensors.Tensor{}}
+	for _, t := range weights {
+		n.weights[t.Name] = t
+	}
+	return n, n.build()
 }

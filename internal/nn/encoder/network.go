@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
@@ -106,45 +105,25 @@ func (n *Network) Fits(s device.Shape) error {
 	return nil
 }
 
-// Pooled calls each with the pooled features of the images with these ids and with their
-// place in ids, in any order and from several goroutines. An image's features are the same
-// bits for any threads and any company, within a kind of device.
-func (n *Network) Pooled(ctx context.Context, dev device.Device, threads int, images Images, ids []int, each func(i int, features []float64) error) error {
-	r, err := n.Prepare(dev, threads)
-	if err != nil {
-		return err
-	}
-	return r.Pooled(ctx, images, ids, each)
-}
-
-// Prepared is a network on a device. One call at a time.
-type Prepared struct {
+// prepared is a network on a device. One call at a time.
+type prepared struct {
 	network *Network
 	runner  *batch.Runner
 }
 
-// Prepare is for those who call Pooled often.
-func (n *Network) Prepare(dev device.Device, threads int) (*Prepared, error) {
+func (n *Network) prepare(dev device.Device, threads int) (*prepared, error) {
 	exe, err := compile(dev, n.list, n.weights)
 	if err != nil {
 		return nil, err
 	}
 	runner, err := batch.New(exe, dev, threads)
-	return &Prepared{n, runner}, err
+	return &prepared{n, runner}, err
 }
 
-// Pooled is like [Network.Pooled], on the prepared network.
-func (r *Prepared) Pooled(ctx context.Context, images Images, ids []int, each func(i int, features []float64) error) error {
-	return r.unchecked(ctx, images, ids, func(i int, features []float64) error {
-		if slices.ContainsFunc(features, func(v float64) bool { return math.IsNaN(v) || math.IsInf(v, 0) }) {
-			return errNoNumber
-		}
-		return each(i, features)
-	})
-}
-
-// unchecked is Pooled that hands on features which are no numbers, too.
-func (r *Prepared) unchecked(ctx context.Context, images Images, ids []int, each func(i int, features []float64) error) error {
+// pooled calls each with the pooled features of the images with these ids and with their
+// place in ids, in any order and from several goroutines. An image's features are the same
+// bits for any threads and any company, within a kind of device.
+func (r *prepared) pooled(ctx context.Context, images Images, ids []int, each func(i int, features []float64) error) error {
 	c, h, w := images.Shape()
 	n, from := r.network, device.Shape{C: c, H: h, W: w}
 	if err := n.Fits(from); err != nil {

@@ -109,7 +109,7 @@ func TestFeaturesAreTriedBeforeTheFirstCharge(t *testing.T) {
 	}{
 		{good, 1, 60, 9, "evaluate.features: a Fréchet distance needs at least two held-out images, not 1"},
 		{good, 10, 60, 1, "evaluate.features: a Fréchet distance needs at least two synthetic images, not 1"},
-		{damaged, 10, 60, 9, "evaluate.features: " + damaged + ": the eigenvalues of a covariance of features cannot be computed"},
+		{damaged, 10, 60, 9, "evaluate.features: " + damaged + `: tensor "conv3.weight" holds values that are not finite numbers`},
 		{good, 2, 60, 2, ""},
 	} {
 		data, out := t.TempDir(), filepath.Join(t.TempDir(), "run")

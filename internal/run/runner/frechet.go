@@ -27,7 +27,7 @@ func tryFeatures(ctx context.Context, p *prepared) error {
 				"evaluate.features out, or give more", set.what, set.n)
 		}
 	}
-	g, err := p.features.Gaussian(ctx, p.dev, 1, evaluate.First(p.test, 2))
+	g, err := classifier.FitFeatures(ctx, p.dev, 1, p.features.Network, evaluate.First(p.test, 2))
 	if err == nil {
 		_, err = classifier.Frechet(g, g)
 	}
@@ -46,12 +46,12 @@ func (public publicImages) frechet(ctx context.Context, dev device.Device, synth
 	training := evaluate.Spread(public.train, synthetic.Len())
 	report := &results.Frechet{
 		SyntheticImages: synthetic.Len(), RealImages: public.test.Len(), TrainingImages: training.Len(),
-		Features: public.features.Name, FeaturesHash: public.features.Hash, Dimensions: public.features.Dimensions,
+		Features: public.features.Name, FeaturesHash: public.features.Hash, Dimensions: public.features.Width(),
 	}
 	var fitted [3]*classifier.Gaussian
 	for i, images := range []classifier.Images{public.test, synthetic, training} {
 		var err error
-		if fitted[i], err = public.features.Gaussian(ctx, dev, runtime.NumCPU(), images); err != nil {
+		if fitted[i], err = classifier.FitFeatures(ctx, dev, runtime.NumCPU(), public.features.Network, images); err != nil {
 			return nil, err
 		}
 	}

@@ -4,7 +4,6 @@ package features
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -70,12 +69,12 @@ func Make(ctx context.Context, spec *config.PretrainSpec, opts Options, obs watc
 	return trained.SaveFeatures(opts.Out, spec.Name)
 }
 
-// Network maps images to the features in which a Fréchet distance is taken.
+// Network maps images to the features in which a Fréchet distance is taken. They are not whitened:
+// of a ResNet's folder, they are what PyTorch computes.
 type Network struct {
-	Name       string // for people
-	Hash       string // of its file
-	Dimensions int
-	Gaussian   func(ctx context.Context, dev device.Device, threads int, images classifier.Images) (*classifier.Gaussian, error)
+	*encoder.Network
+	Name string // for people
+	Hash string // of its file
 }
 
 // featuresFile is a features file's name beside a shipped base.
@@ -99,34 +98,22 @@ func Load(source string, base *pretrained.Base) (*Network, error) {
 		return nil, fmt.Errorf("evaluate.features: %w", err)
 	}
 	f, err := classifier.ParseFeatures(content)
-	i := base.Traits.Image
-	if err == nil {
-		err = f.Fits(device.Shape{C: i[0], H: i[1], W: i[2]})
+	if i := base.Traits.Image; err == nil && f.Input != (device.Shape{C: i[0], H: i[1], W: i[2]}) {
+		err = fmt.Errorf("the features are of images of %dx%dx%d and cannot take %dx%dx%d", f.Input.C, f.Input.H, f.Input.W, i[0], i[1], i[2])
 	}
 	if err != nil {
 		return nil, fmt.Errorf("evaluate.features: %s: %w; make a file for these images with 'dploda features PRETRAINING.yaml --out FILE'", source, err)
 	}
-	sum := sha256.Sum256(content)
-	return &Network{"a CNN trained on " + f.PublicData, hex.EncodeToString(sum[:]), f.Dimensions(), f.Gaussian}, nil
+	return &Network{f, "a CNN trained on " + f.Name, fmt.Sprintf("%x", sha256.Sum256(content))}, nil
 }
 
-// resNetFeatures are the pooled ones, not whitened: what PyTorch computes of the same folder.
 func resNetFeatures(folder string) (*Network, error) {
 	n, err := encoder.Load(folder, encoder.DefaultSide)
 	if err != nil {
 		return nil, err
 	}
 	hash, err := encoder.WeightsHash(folder)
-	return &Network{
-		Name: fmt.Sprintf("%s at %d pixels", n.Name, encoder.DefaultSide), Hash: hash, Dimensions: n.Width(),
-		Gaussian: func(ctx context.Context, dev device.Device, threads int, images classifier.Images) (*classifier.Gaussian, error) {
-			rows, err := n.Table(ctx, dev, threads, images)
-			if err != nil {
-				return nil, err
-			}
-			return classifier.NewGaussian(rows), nil
-		},
-	}, err
+	return &Network{n, fmt.Sprintf("%s at %d pixels", n.Name, encoder.DefaultSide), hash}, err
 }
 
 func readFeatures(source string) ([]byte, error) {
