@@ -4,6 +4,7 @@ import (
 	"math"
 	"strings"
 
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/nn/draws"
 )
 
@@ -40,7 +41,7 @@ func initialise(dst []float32, p Parameter, s *draws.Stream) {
 	switch m := p.Module; m.Role {
 	case RoleNorm:
 		if p.Name == m.Name+".weight" {
-			fill(dst, 1)
+			linalg.Fill(dst, 1)
 		}
 	case RoleClass:
 		s.Normals(dst)
@@ -55,11 +56,5 @@ func KaimingUniform(dst []float32, fanIn int, s *draws.Stream) {
 	bound := 1 / math.Sqrt(float64(fanIn))
 	for i := range dst {
 		dst[i] = float32(s.Uniform(-bound, bound))
-	}
-}
-
-func fill(dst []float32, v float32) {
-	for i := range dst {
-		dst[i] = v
 	}
 }

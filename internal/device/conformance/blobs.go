@@ -23,9 +23,7 @@ func checkBlobs(t T, dev device.Device, name string, shape device.Shape) {
 		search.Circles = append(search.Circles, []device.Probe{{Inner: at(), Outer: at()}, {Inner: at(), Outer: at()}, {Inner: at(), Outer: at()}, {Outer: at()}, {Outer: at()}})
 	}
 	f := recorded(t, dev, name, func(b *device.Builder) { b.Output("y", b.Blobs(b.Input("x", shape), search)) })
-	s := f.compile(t, f.list)
-	f.setAll(t, s)
-	must(t, s.Run())
+	s := f.ran(t)
 	for lane, e := range f.examples {
 		var want []float64
 		for _, weights := range search.Planes {

@@ -134,9 +134,8 @@ func newFixture(t T, dev device.Device, c Case) *fixture {
 		f.builder.Output("loss", f.loss)
 	}
 	var err error
-	if f.list, err = f.builder.Forward(); err != nil {
-		t.Fatal(err)
-	}
+	f.list, err = f.builder.Forward()
+	must(t, err)
 	g := newGenerator(c.Name)
 	for _, p := range f.list.Params() {
 		f.params[p.Name] = g.parameter(p)
@@ -151,16 +150,12 @@ func newFixture(t T, dev device.Device, c Case) *fixture {
 func (f *fixture) compile(t T, l *device.OpList) device.Stream {
 	t.Helper()
 	e, err := f.dev.Compile(l)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for name, values := range f.params {
 		must(t, e.SetParam(name, values))
 	}
 	s, err := e.NewStream()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return s
 }
 
@@ -197,11 +192,7 @@ func (f *fixture) evaluate(e example, params map[string][]float64) (outputs map[
 func widen(m map[string][]float32) map[string][]float64 {
 	out := map[string][]float64{}
 	for name, values := range m {
-		w := make([]float64, len(values))
-		for i, v := range values {
-			w[i] = float64(v)
-		}
-		out[name] = w
+		out[name] = widened(values)
 	}
 	return out
 }
@@ -209,10 +200,17 @@ func widen(m map[string][]float32) map[string][]float64 {
 // forward compares every lane's outputs with the reference.
 func (f *fixture) forward(t T) {
 	t.Helper()
+	f.compareOutputs(t, f.ran(t))
+}
+
+// ran is a stream that has run all examples, on poisoned memory if it can.
+func (f *fixture) ran(t T) device.Stream {
+	t.Helper()
 	s := f.compile(t, f.list)
 	f.setAll(t, s)
+	poison(s)
 	must(t, s.Run())
-	f.compareOutputs(t, s)
+	return s
 }
 
 func (f *fixture) compareOutputs(t T, s device.Stream) {
@@ -251,9 +249,7 @@ func (f *fixture) gradients(t T) device.Stream {
 func (f *fixture) perExample(t T) device.Stream {
 	t.Helper()
 	l, err := f.builder.Gradient(f.loss, device.PerExample)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return f.compile(t, l)
 }
 
@@ -423,14 +419,10 @@ func (f *fixture) repeated(t T, s device.Stream) {
 func (f *fixture) summed(t T, s device.Stream) {
 	t.Helper()
 	l, err := f.builder.Gradient(f.loss, device.Summed)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	other := f.compile(t, l)
 	f.setAll(t, other)
-	if p, ok := other.(Poisoner); ok {
-		p.Poison()
-	}
+	poison(other)
 	must(t, other.Run())
 	must(t, other.Run())
 	f.compareOutputs(t, other)
@@ -524,10 +516,7 @@ func (f *fixture) accumulated(t T, s device.Stream) {
 func nan(e example) example {
 	out := example{map[string][]float32{}, e.rows}
 	for name, data := range e.inputs {
-		out.inputs[name] = make([]float32, len(data))
-		for i := range data {
-			out.inputs[name][i] = float32(math.NaN())
-		}
+		out.inputs[name] = slices.Repeat([]float32{float32(math.NaN())}, len(data))
 	}
 	return out
 }

@@ -41,10 +41,7 @@ func checkCropMap(t T, dev device.Device, name string, channels int, m device.Ma
 			return sum
 		}))
 	}
-	s := f.compile(t, f.list)
-	f.setAll(t, s)
-	poison(s)
-	must(t, s.Run())
+	s := f.ran(t)
 	for lane, own := range interpolated {
 		want := make([]float64, len(own))
 		if first := lane / m.Cohort * m.Cohort; first+m.Cohort <= len(interpolated) {

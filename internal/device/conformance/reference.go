@@ -171,11 +171,7 @@ func swish(x float64) float64 { return x / (1 + math.Exp(-x)) }
 // each applies f to every element.
 func (r *reference) each(xv device.Value, f func(float64) float64) device.Value {
 	x := r.values[xv]
-	y := newTensor(x.C, x.H, x.W)
-	for i, v := range x.data {
-		y.data[i] = f(v)
-	}
-	return r.push(y)
+	return r.push(tensor{x.Shape, vector(len(x.data), func(i int) float64 { return f(x.data[i]) })})
 }
 
 func (r *reference) SiLU(x device.Value) device.Value { return r.each(x, swish) }

@@ -119,9 +119,7 @@ func (c imageCase) float32Case() Float32Case {
 		}
 		g := newGenerator(name + " prepared")
 		c.prepare(f, g)
-		s := f.compile(t, f.list)
-		f.setAll(t, s)
-		must(t, s.Run())
+		s := f.ran(t)
 		for lane, e := range f.examples {
 			got, want := f.output(t, s, "y", lane), f.evaluate(e, nil)["y"]
 			for _, b := range c.blocks {

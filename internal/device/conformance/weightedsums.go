@@ -14,9 +14,7 @@ func weightedSumsCases() (cases []Float32Case) {
 				x, w := b.Input("x", device.Shape{C: c.tokens * c.width, H: 1, W: 1}), b.Input("w", device.Shape{C: c.rows * c.tokens, H: 1, W: 1})
 				b.Output("y", b.WeightedSums(x, w, c.width))
 			})
-			s := f.compile(t, f.list)
-			f.setAll(t, s)
-			must(t, s.Run())
+			s := f.ran(t)
 			for lane, e := range f.examples {
 				want := vector(c.rows*c.width, func(i int) (sum float64) {
 					for token := range c.tokens {

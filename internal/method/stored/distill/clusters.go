@@ -67,25 +67,3 @@ func (c *Clusters) sum(class, cluster int) []float32 {
 }
 
 func count(block []float32) float64 { return float64(block[len(block)-1]) / countWeight }
-
-// dot runs over a, which b may exceed.
-func dot(a, b []float32) (sum float64) {
-	b = b[:len(a)]
-	for i, v := range a {
-		sum += float64(float64(v) * float64(b[i]))
-	}
-	return sum
-}
-
-// stretch gives x a length, unless it has none.
-func stretch(x []float32, length float64) {
-	if square := dot(x, x); square != 0 {
-		scale(x, length/math.Sqrt(square))
-	}
-}
-
-func scale(x []float32, factor float64) {
-	for i, v := range x {
-		x[i] = float32(float64(v) * factor)
-	}
-}

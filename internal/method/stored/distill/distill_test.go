@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/nn/encoder"
@@ -37,7 +38,7 @@ func TestNoiseIsFilteredOutOfTheMotifs(t *testing.T) {
 	s := Spec{Classes: 3, PerClass: 8, Dimensions: 64, Channels: 1}
 	const noise = 10
 	sum := normals(random("noise"), s.Classes*s.PerClass*s.block())
-	scale(sum, noise)
+	linalg.WideScale(sum, noise)
 	for block := range slices.Chunk(sum, s.block()) {
 		block[0] += 1000 * 0.2
 		block[len(block)-1] += 1000 * countWeight
@@ -77,7 +78,7 @@ func TestStrokesArePulledBackByTheTranspose(t *testing.T) {
 		image, back := make([]float32, shape.Len()), make([]float32, c.strokes())
 		c.paint(image, strokes)
 		c.pullBack(back, gradient)
-		if a, b := dot(image, gradient), dot(strokes, back); math.Abs(a-b) > 1e-4 {
+		if a, b := linalg.WideDot(image, gradient), linalg.WideDot(strokes, back); math.Abs(a-b) > 1e-4 {
 			t.Errorf("%v: %v and %v", shape, a, b)
 		}
 	}
@@ -112,7 +113,7 @@ func TestPicturesHaveTheirMotifsFeatures(t *testing.T) {
 		for i, e := range emphasis(len(v)) {
 			v[i] *= e
 		}
-		stretch(v, 1)
+		linalg.Stretch(v, 1)
 		return v
 	}
 	requests := make([]Request, 18)
@@ -138,7 +139,7 @@ func TestPicturesHaveTheirMotifsFeatures(t *testing.T) {
 	must(t, err)
 	for i, f := range features {
 		f = direction(f)
-		if own, other := dot(f, vectors[i]), dot(f, vectors[(i+1)%len(requests)]); own < 0.8 || own <= other {
+		if own, other := linalg.WideDot(f, vectors[i]), linalg.WideDot(f, vectors[(i+1)%len(requests)]); own < 0.8 || own <= other {
 			t.Errorf("picture %d has a cosine of %.2f with its motif, and %.2f with another", i, own, other)
 		}
 	}

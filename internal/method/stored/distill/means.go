@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
 // band is how many neighbouring features are taken to have a signal of one strength.
@@ -19,7 +20,7 @@ func (c *Clusters) denoised() (means [][]float32, excess [][][]float32) {
 		for k := range c.PerClass {
 			kernel.AddScaled(mean, 1, c.sum(class, k))
 		}
-		scale(mean, 1/max(1, count(mean), LeastCount(float64(c.noise))))
+		linalg.WideScale(mean, 1/max(1, count(mean), LeastCount(float64(c.noise))))
 		own := make([][]float32, c.PerClass)
 		for k := range own {
 			own[k] = slices.Clone(c.sum(class, k))
@@ -38,7 +39,7 @@ func (c *Clusters) denoised() (means [][]float32, excess [][][]float32) {
 func (c *Clusters) shrink(excess [][]float32, from, to int) {
 	var energy float64
 	for _, e := range excess {
-		energy += dot(e[from:to], e[from:to])
+		energy += linalg.WideDot(e[from:to], e[from:to])
 	}
 	if energy == 0 {
 		return
@@ -46,7 +47,7 @@ func (c *Clusters) shrink(excess [][]float32, from, to int) {
 	free := c.Classes * (c.PerClass - 1) * (to - from) // a class's excesses add up to zero
 	noise := float64(float64(free) * float64(c.noise) * float64(c.noise))
 	for _, e := range excess {
-		scale(e[from:to], max(0, energy-noise)/energy)
+		linalg.WideScale(e[from:to], max(0, energy-noise)/energy)
 	}
 }
 
@@ -69,7 +70,7 @@ func (c *Clusters) Motifs() [][]Motif {
 			}
 			kernel.Combine(e, float32(1/n), e, 1, mean)
 			m := Motif{Features: e[:c.Dimensions], Thumbnail: e[c.Dimensions : len(e)-1], Images: n}
-			stretch(m.Features, 1)
+			linalg.Stretch(m.Features, 1)
 			for i, v := range m.Thumbnail {
 				m.Thumbnail[i] = 0.5 + v/float32(c.thumbnailUnit())
 			}

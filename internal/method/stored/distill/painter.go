@@ -9,6 +9,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/device/numeric/optim"
 	"github.com/dploda/dploda/internal/device/numeric/resample"
 	"github.com/dploda/dploda/internal/nn/draws"
@@ -132,10 +133,10 @@ func (p *Painter) target(r Request, random *draws.Stream) []float32 {
 		for i, e := range p.emphasis {
 			target[i] *= e
 		}
-		stretch(target, variation)
+		linalg.Stretch(target, variation)
 	}
 	kernel.AddScaled(target, 1, r.Motif.Features)
-	stretch(target, math.Sqrt(float64(len(target))))
+	linalg.Stretch(target, math.Sqrt(float64(len(target))))
 	return target
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device/numeric/fmath"
+	"github.com/dploda/dploda/internal/device/numeric/linalg"
 )
 
 // Teacher holds released values alone.
@@ -48,11 +49,11 @@ func (t *Teacher) Knows(class int) bool {
 // input is what the weights multiply.
 func (t *Teacher) input(features []float32) []float32 {
 	x := append(make([]float32, 0, len(features)+1), features...)
-	stretch(x, 1)
+	linalg.Stretch(x, 1)
 	for i, c := range t.Center {
 		x[i] -= c
 	}
-	stretch(x, directionLength)
+	linalg.Stretch(x, directionLength)
 	return append(x, constant)
 }
 
@@ -64,7 +65,7 @@ func (t *Teacher) Probabilities(features []float32, temperature float64) []float
 	const faintest = -60 // of a score below the best one; fmath.Exp has a range
 	scores := make([]float64, t.Classes())
 	for k, w := range t.Weights {
-		scores[k] = dot(w, x) / temperature
+		scores[k] = linalg.WideDot(w, x) / temperature
 	}
 	best, sum := slices.Max(scores), 0.0
 	for k, s := range scores {
@@ -92,25 +93,4 @@ func (t *Teacher) Predict(features []float32) (class int, probability float32) {
 	}
 	probability = slices.Max(p)
 	return slices.Index(p, probability), probability
-}
-
-// dot runs over a, which b may exceed.
-func dot(a, b []float32) (sum float64) {
-	b = b[:len(a)]
-	for i, v := range a {
-		sum += float64(float64(v) * float64(b[i]))
-	}
-	return sum
-}
-
-// stretch gives x a length, unless it has none.
-func stretch(x []float32, length float64) {
-	square := dot(x, x)
-	if square == 0 {
-		return
-	}
-	factor := length / math.Sqrt(square)
-	for i, v := range x {
-		x[i] = float32(float64(v) * factor)
-	}
 }
