@@ -46,7 +46,7 @@ func checkEmulated(t *testing.T, program, capability, kind string) {
 	t.Setenv("DPLODA_EMULATION_CAPABILITY", capability)
 	driver := emulation.Library(t)
 	record := filepath.Join(t.TempDir(), "record.json")
-	out, err := exec.Command(program, "--driver", driver, "--small", "--seconds", "0.01", "--skip", "torch,run", "--json", record).CombinedOutput()
+	out, err := exec.Command(program, "--driver", driver, "--small", "--seconds", "0.01", "--skip", "torch", "--json", record).CombinedOutput()
 	t.Logf("%s", out)
 	if err != nil {
 		t.Error(err)
@@ -59,7 +59,7 @@ func checkEmulated(t *testing.T, program, capability, kind string) {
 	if err := json.Unmarshal(content, &d); err != nil {
 		t.Fatal(err)
 	}
-	if !d.Passed || len(d.Stages) != len(stages)-2 {
+	if !d.Passed || len(d.Stages) != len(stages)-1 {
 		t.Errorf("the record has %d stages, passed: %v", len(d.Stages), d.Passed)
 	}
 	if !strings.Contains(string(content), `"device": "`+kind+`"`) {

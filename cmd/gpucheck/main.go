@@ -27,7 +27,6 @@ type options struct {
 	small     bool
 	seconds   float64
 	python    string
-	dploda    string
 	encoder   string
 	op, cubin string
 
@@ -84,7 +83,6 @@ func parse(args []string) (*options, error) {
 	f.BoolVar(&o.small, "small", false, "tiny networks and batches: a test of gpucheck, whose figures mean nothing")
 	f.Float64Var(&o.seconds, "seconds", 3, "least `TIME` of a measurement")
 	f.StringVar(&o.python, "python", "python3", "the Python `PROGRAM` that may have torch")
-	f.StringVar(&o.dploda, "dploda", "", "the `PROGRAM` for the whole run, a GPU build (default: dploda beside gpucheck, or in the PATH)")
 	f.StringVar(&o.encoder, "encoder", "", "the `FOLDER` of a DINOv2, such as facebook/dinov2-small (default: a tiny one of random weights)")
 	f.StringVar(&o.json, "json", "", "write everything to this `FILE`, again after each check")
 	f.StringVar(&o.op, "op", "", "in place of the stages, run this `OP` with its sizes, for tools/tunekernel.py")

@@ -36,7 +36,6 @@ var stages = []stage{
 	{"speed", "images a second of fine-tuning, pre-training and sampling", 5 * time.Minute, time.Minute, false, speedChecks},
 	{"kernels", "each op's fraction of the peak that bounds it", 2 * time.Minute, 30 * time.Second, false, kernelChecks},
 	{"torch", "fine-tuning and sampling beside compiled PyTorch, where it is installed", 8 * time.Minute, 6 * time.Minute, false, torchChecks},
-	{"run", "dploda's default run, shortened, without and with the encoder; how busy the GPU is", 6 * time.Minute, 3 * time.Minute, false, runChecks},
 }
 
 // testbed is what the checks of one process share.
