@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
@@ -264,6 +265,9 @@ func (f *fixture) gradient(t T, s device.Stream, lane int) []float32 {
 // checkedCoordinates bounds the finite differences of a case and lane.
 const checkedCoordinates = 48
 
+// differences are kept by case, loss and coordinate, since a process checks several devices and precisions on the same.
+var differences sync.Map
+
 // againstDifferences compares gradients with central differences of the float64
 // reference. At a step of 1e-5 these are off by about 1e-10.
 func (f *fixture) againstDifferences(t T, s device.Stream) {
@@ -273,6 +277,8 @@ func (f *fixture) againstDifferences(t T, s device.Stream) {
 		got := f.gradient(t, s, lane)
 		scale := largest(got)
 		params := widen(f.params)
+		loss := func() float64 { return f.evaluate(f.examples[lane], params)["loss"][0] }
+		at := loss()
 		stride := max(1, len(got)/checkedCoordinates)
 		for _, p := range f.list.Params() {
 			if !p.Trainable {
@@ -283,13 +289,18 @@ func (f *fixture) againstDifferences(t T, s device.Stream) {
 				if (p.Offset+i)%stride != 0 && len(values) > 4 {
 					continue
 				}
-				v := values[i]
-				values[i] = v + step
-				above := f.evaluate(f.examples[lane], params)["loss"][0]
-				values[i] = v - step
-				below := f.evaluate(f.examples[lane], params)["loss"][0]
-				values[i] = v
-				want := (above - below) / (2 * step)
+				key := [...]any{f.c.Name, lane, at, p.Offset + i}
+				known, ok := differences.Load(key)
+				if !ok {
+					v := values[i]
+					values[i] = v + step
+					above := loss()
+					values[i] = v - step
+					known = (above - loss()) / (2 * step)
+					values[i] = v
+					differences.Store(key, known)
+				}
+				want := known.(float64)
 				if diff := math.Abs(float64(got[p.Offset+i]) - want); !(diff <= f.within.Gradient*max(scale, math.Abs(want), 1e-2)) {
 					t.Fatalf("gradient of %q at %d, lane %d: %g, by differences %g (largest %g)", p.Name, i, lane, got[p.Offset+i], want, scale)
 				}

@@ -234,16 +234,12 @@ func (r *reference) attention(qv, kv, vv device.Value, heads int, causal bool) d
 				p = p[:i+1]
 			}
 			for j := range p {
-				for c := h * d; c < (h+1)*d; c++ {
-					p[j] += q.data[c*queries+i] * k.data[c*keys+j]
-				}
-				p[j] = math.Exp(p[j] / math.Sqrt(float64(d)))
+				score := stridedDot(d, q.data[h*d*queries+i:], queries, k.data[h*d*keys+j:], keys)
+				p[j] = math.Exp(score / math.Sqrt(float64(d)))
 				total += p[j]
 			}
 			for c := h * d; c < (h+1)*d; c++ {
-				for j := range p {
-					y.data[c*queries+i] += p[j] / total * v.data[c*keys+j]
-				}
+				y.data[c*queries+i] = stridedDot(len(p), p, 1, v.data[c*keys:], 1) / total
 			}
 		}
 	}
