@@ -1,5 +1,7 @@
 package main
 
+import "fmt"
+
 // neonFlat says how a kernel on flat vectors works: dst, x, y and z are in R1
 // to R4, and scalar i of the arguments is in every lane of s(i).
 type neonFlat struct {
@@ -41,8 +43,11 @@ func (t *arm64) flats() {
 	const dst, x, y, z = "R1", "R2", "R3", "R4"
 	for _, f := range flatFormulas {
 		t.flat(neonFlat{f.op(), f.name, f.scalars(), func(g *group, s []vec) (one, finish func()) {
-			element := g.elements(f, s, dst, x, y, z)
-			return func() { element(0) }, nil
+			steps, m := g.steps(dst, x, y, z)
+			for i, scalar := range s {
+				steps.registers[fmt.Sprint("s", i)] = scalar
+			}
+			return func() { f.write(m) }, nil
 		}})
 	}
 	// A NaN stays in FMAX and FMIN, and a bit of numbers is lost.

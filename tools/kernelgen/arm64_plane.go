@@ -121,9 +121,9 @@ func (t *arm64) plane(s neonStream) {
 func (t *arm64) planes() {
 	t.formulaPlanes()
 	t.reluPlanes()
-	t.siluPlanes()
+	t.expPlanes(siluKernels...)
 	t.siluBase2Planes()
-	t.tanhPlanes()
+	t.expPlanes(tanhKernel)
 	t.geluPlanes()
 	t.reductions()
 	t.quads()
@@ -131,19 +131,6 @@ func (t *arm64) planes() {
 }
 
 const dPixel, xPixel, yPixel = "R4", "R5", "R6"
-
-// vector loads the lanes of vector i of the arguments.
-func (p *neonPlane) vector(i int, v vec) { p.get("R13", 64*i+p.part, v) }
-
-// vectors loads several into registers of their own.
-func (p *neonPlane) vectors(from, n int) []vec {
-	var v []vec
-	for i := range n {
-		v = append(v, p.wide())
-		p.vector(from+i, v[i])
-	}
-	return v
-}
 
 func (t *arm64) reluPlanes() {
 	// elementwise writes a kernel that stores x, which of makes of the pixel at off, with a free.
@@ -177,10 +164,7 @@ func (t *arm64) reluPlanes() {
 
 func (t *arm64) formulaPlanes() {
 	for _, f := range planeFormulas {
-		t.plane(neonStream{op: f.op(), name: f.name, size: 4, open: func(p *neonPlane) (func(u, off int), func()) {
-			element := p.elements(f, p.vectors(0, f.scalars()), dPixel, xPixel, yPixel)
-			return func(_, off int) { element(off) }, nil
-		}})
+		t.stepPlane(neonStream{op: f.op(), name: f.name, size: 4}, nil, nil, func(m machine, _ int) { f.write(m) })
 	}
 }
 

@@ -15,6 +15,7 @@ type instruction struct {
 var instructions = map[string]instruction{
 	"mov":   {form: "VMOV V%[2]d.B16, V%[1]d.B16"},
 	"fmla":  {form: "VFMLA V%[3]d.S4, V%[2]d.S4, V%[1]d.S4"}, // d += n·m, rounded once
+	"fmls":  {form: "VFMLS V%[3]d.S4, V%[2]d.S4, V%[1]d.S4"}, // d -= n·m
 	"eor":   {form: "VEOR V%[3]d.B16, V%[2]d.B16, V%[1]d.B16"},
 	"and":   {form: "VAND V%[3]d.B16, V%[2]d.B16, V%[1]d.B16"},
 	"orr":   {form: "VORR V%[3]d.B16, V%[2]d.B16, V%[1]d.B16"},
@@ -35,7 +36,6 @@ var instructions = map[string]instruction{
 	"fcmlt0": {"fcmlt v%d.4s, v%d.4s, #0.0", 0x4ea0e800},
 	"facgt":  {"facgt v%d.4s, v%d.4s, v%d.4s", 0x6ea0ec00}, // |n| > |m|
 	"fcvtns": {"fcvtns v%d.4s, v%d.4s", 0x4e21a800},
-	"fneg":   {"fneg v%d.4s, v%d.4s", 0x6ea0f800},
 	"fsqrt":  {"fsqrt v%d.4s, v%d.4s", 0x6ea1f800},
 	"bic":    {"bic v%d.16b, v%d.16b, v%d.16b", 0x4e601c00}, // d = n and not m
 

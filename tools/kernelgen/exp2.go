@@ -1,8 +1,8 @@
 package main
 
 import (
-	"fmt"
 	"math"
+	"slices"
 )
 
 // The constants of kernel/exp2.go.
@@ -31,78 +31,99 @@ func (t *target) keepExp2(first int, scale float32, more ...float32) {
 }
 
 // exp2Parts sets rest and power from x, which it changes.
-func (t *target) exp2Parts(x, rest, power string, scale float32) {
-	t.p("VADDPS %s, %s, %s", t.unnamed(exp2Round), x, power)
-	t.p("VSUBPS %s, %s, %s", t.unnamed(exp2Round), power, rest)
-	t.p("VSUBPS %s, %[2]s, %[2]s", rest, x)
-	t.p("VPSLLD $23, %[1]s, %[1]s", power)
-	t.p("VMOVUPS %s, %s", t.unnamed(scale*exp2Factors[0]), rest)
-	for _, f := range exp2Factors[1:] {
-		t.p("VFMADD213PS %s, %s, %s", t.unnamed(scale*f), x, rest)
-	}
+func (m machine) exp2Parts(x, rest, power string, scale float32) {
+	m.do("+", power, x, m.of(exp2Round))
+	m.do("-", rest, power, m.of(exp2Round))
+	m.do("-", x, x, rest)
+	m.do("shl23", power, power, power)
+	m.polynomial(rest, x, m.scaled(scale, exp2Factors[:])...)
+}
+
+// siluDivisor sets x to t, and d to its kernel.siluDivisor.
+func (m machine) siluDivisor(x, d, a, b string) {
+	m.move(x, m.at("x"))
+	m.do("scaleAdd", x, m.vector(1), m.vector(2))
+	m.do("max", a, x, m.of(-exp2Limit))
+	m.do("min", a, a, m.of(exp2Limit))
+	m.exp2Parts(a, d, b, minusLog2E)
+	m.do("scaleAdd", d, b, m.of(minusLog2E))
+}
+
+func siluBase2(m machine, chain int) {
+	x, d, a, b := m.chain(4 * chain)
+	m.siluDivisor(x, d, a, b)
+	m.do("/", x, x, d)
+	m.move(m.at("d"), x)
+}
+
+// siluBase2Backward also adds to vectors 4 and 5, which storeSums writes back.
+func siluBase2Backward(m machine, chain int) {
+	x, s, a, b := m.chain(4 * chain)
+	m.siluDivisor(x, s, a, b)
+	m.move(a, m.of(minusLog2E))
+	m.do("/", s, a, s)
+	m.do("*", x, x, m.of(minusLn2))
+	m.do("copy", a, s, s)
+	m.do("fms", a, s, s)
+	m.do("scaleAdd", x, a, s)
+	m.do("*", x, x, m.at("y"))
+	m.move(m.at("d"), x)
+	m.move(a, m.at("x"))
+	m.do("-", a, a, m.vector(0))
+	m.do("+", m.vector(4), m.vector(4), x)
+	m.do("fma", m.vector(5), a, x)
+}
+
+func storeSums(m machine) {
+	m.move(m.slot(4), m.vector(4))
+	m.move(m.slot(5), m.vector(5))
 }
 
 // siluBase2Planes take whole pixels with any register, so that lines arrive from memory at an even
-// pace. Two or three chains of four registers run in turns; those from 12 on hold vectors.
+// pace. Two or three chains of four registers run in turns; those after them hold the vectors kept.
 func (t *target) siluBase2Planes() {
 	parts, unroll := 64/t.width, 1
 	if parts == 1 {
 		unroll = 3
 	}
 	first := 4 * parts * unroll // free register
-	vector := func(i, part int) string { return fmt.Sprintf("%d(DX)", 64*i+part*t.width) }
-	kept := func(i, part int) string { return t.v(first + i*parts + part) }
-	keep := func(vectors ...int) {
-		for i, v := range vectors {
-			for part := range parts {
-				t.p("VMOVUPS %s, %s", vector(v, part), kept(i, part))
+	plane := func(op, name string, kept []int, fetch func(off int), one func(m machine, chain int), finish func(machine)) {
+		of := func(off, part int) machine {
+			m := t.machine(off+part*t.width, nil)
+			m.vector = func(i int) string {
+				if k := slices.Index(kept, i); k >= 0 {
+					return t.v(first + k*parts + part)
+				}
+				return m.slot(i)
 			}
+			return m
 		}
-		t.keepExp2(first+len(vectors)*parts, minusLog2E)
+		t.plane(stream{op: op, name: name, unroll: unroll, mixed: true, setup: func() {
+			for i := range len(kept) * parts {
+				m := of(0, i%parts)
+				m.move(m.vector(kept[i/parts]), m.slot(kept[i/parts]))
+			}
+			t.keepExp2(first+len(kept)*parts, minusLog2E)
+		}, one: func(u, off int) {
+			fetch(off)
+			t.interleave(parts, func(part int) { one(of(off, part), u*parts+part) })
+		}, finish: func() {
+			for part := range parts {
+				finish(of(0, part))
+			}
+		}})
 	}
-	// each sets x to t and d to its siluDivisor, and goes on with a and b free.
-	each := func(u, off int, then func(x, d, a, b string, off, part int)) {
-		t.interleave(parts, func(part int) {
-			r, off := 4*(u*parts+part), off+part*t.width
-			x, d, a, b := t.v(r), t.v(r+1), t.v(r+2), t.v(r+3)
-			t.p("VMOVUPS %d(R9)(AX*1), %s", off, x)
-			t.p("VFMADD213PS %s, %s, %s", vector(2, part), kept(0, part), x)
-			t.p("VMAXPS %s, %s, %s", t.unnamed(-exp2Limit), x, a)
-			t.p("VMINPS %s, %[2]s, %[2]s", t.unnamed(exp2Limit), a)
-			t.exp2Parts(a, d, b, minusLog2E)
-			t.p("VFMADD213PS %s, %s, %s", t.unnamed(minusLog2E), b, d)
-			then(x, d, a, b, off, part)
-		})
-	}
-	t.plane(stream{op: "opSiLUBase2", name: "siluBase2", unroll: unroll, mixed: true, setup: func() { keep(1) }, one: func(u, off int) {
+	plane("opSiLUBase2", "siluBase2", []int{1}, func(off int) {
 		t.p("PREFETCHT0 %d(R8)(AX*1)", off+fetchAhead)
 		t.p("PREFETCHT1 %d(R10)(AX*1)", off)
-		each(u, off, func(x, d, _, _ string, off, _ int) {
-			t.p("VDIVPS %s, %[2]s, %[2]s", d, x)
-			t.p("VMOVUPS %s, %d(R8)(AX*1)", x, off)
-		})
-	}})
-	t.plane(stream{op: "opSiLUBase2Backward", name: "siluBase2Backward", unroll: unroll, mixed: true, setup: func() { keep(1, 4, 5) }, one: func(u, off int) {
+	}, siluBase2, func(machine) {})
+	plane("opSiLUBase2Backward", "siluBase2Backward", []int{1, 4, 5}, func(off int) {
 		t.p("PREFETCHT0 %d(R9)(AX*1)", off+fetchAhead)
 		t.p("PREFETCHT0 %d(R10)(AX*1)", off+fetchAhead)
-		each(u, off, func(x, s, a, _ string, off, part int) {
-			t.p("VMOVUPS %s, %s", t.unnamed(minusLog2E), a)
-			t.p("VDIVPS %s, %s, %[1]s", s, a)
-			t.p("VMULPS %s, %[2]s, %[2]s", t.unnamed(minusLn2), x)
-			t.p("VMOVAPS %s, %s", s, a)
-			t.p("VFNMADD231PS %[1]s, %[1]s, %s", s, a)
-			t.p("VFMADD213PS %s, %s, %s", s, a, x)
-			t.p("VMULPS %d(R10)(AX*1), %[2]s, %[2]s", off, x)
-			t.p("VMOVUPS %s, %d(R8)(AX*1)", x, off)
-			t.p("VMOVUPS %d(R9)(AX*1), %s", off, a)
-			t.p("VSUBPS %s, %[2]s, %[2]s", vector(0, part), a)
-			t.p("VADDPS %s, %[2]s, %[2]s", x, kept(1, part))
-			t.p("VFMADD231PS %s, %s, %s", x, a, kept(2, part))
-		})
-	}, finish: func() {
-		for part := range parts {
-			t.p("VMOVUPS %s, %s", kept(1, part), vector(4, part))
-			t.p("VMOVUPS %s, %s", kept(2, part), vector(5, part))
-		}
-	}})
+	}, siluBase2Backward, storeSums)
+}
+
+func (t *arm64) siluBase2Planes() {
+	t.stepPlane(neonStream{op: "opSiLUBase2", name: "siluBase2", size: 2, passes: true}, nil, nil, siluBase2)
+	t.stepPlane(neonStream{op: "opSiLUBase2Backward", name: "siluBase2Backward", size: 2, passes: true}, nil, storeSums, siluBase2Backward)
 }

@@ -44,7 +44,7 @@ func (t *target) s(i int) string { return t.v(t.regs - 1 - i) }
 func (t *target) flats() {
 	at := func(pointer string, off int) string { return fmt.Sprintf("%d(%s)(AX*1)", off, pointer) }
 	for _, f := range flatFormulas {
-		t.flat(flat{op: f.op(), name: f.name, scalars: f.scalars(), one: func(off int) { t.element(f, off, t.s, t.v) }})
+		t.flat(flat{op: f.op(), name: f.name, scalars: f.scalars(), one: func(off int) { f.write(t.machine(off, t.s)) }})
 	}
 	t.clamp(at)
 	t.minMax(at)

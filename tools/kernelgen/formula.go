@@ -47,8 +47,10 @@ var planeFormulas = []formula{
 	{"normBackwardAdd", "d = fma(s1, y, fma(x-s0, s2, s3)) + d"},
 }
 
-// op is the formula's constant in package kernel.
-func (f formula) op() string { return "op" + strings.ToUpper(f.name[:1]) + f.name[1:] }
+func (f formula) op() string { return opOf(f.name) }
+
+// opOf is a kernel's constant in package kernel.
+func opOf(name string) string { return "op" + strings.ToUpper(name[:1]) + name[1:] }
 
 // scalars counts those up to the last that the formula uses.
 func (f formula) scalars() (n int) {
@@ -60,152 +62,88 @@ func (f formula) scalars() (n int) {
 	return n
 }
 
-// An elementMachine writes a formula's instructions for one element. R is an operand.
-type elementMachine[R comparable] struct {
-	named       map[string]R // scalars and variables
-	temporary   func(i int) R
-	load, store func(r R, tensor string)
-	// do sets d to a op b. op is an operator, "max", "sqrt" or "move" of a, or "fma", which adds a·b to d.
-	do func(op string, d, a, b R)
-	// memory addresses a tensor as the last operand, and scaleAdd sets d to d·a + b. A target may lack both.
-	memory   func(tensor string) R
-	scaleAdd func(d, a, b R)
+// A compiler turns a formula into steps.
+type compiler struct {
+	machine
+	variables map[string]string
 }
 
-func (m elementMachine[R]) write(f formula) {
+func (f formula) write(m machine) {
 	parsed, err := parser.ParseExpr("func() {" + f.text + "}")
 	if err != nil {
 		panic(err)
 	}
-	free := 0
+	c := compiler{m, map[string]string{}}
 	for _, statement := range parsed.(*ast.FuncLit).Body.List {
 		s := statement.(*ast.AssignStmt)
-		name, value := s.Lhs[0].(*ast.Ident).Name, m.value(s.Rhs[0], free)
+		name, value := s.Lhs[0].(*ast.Ident).Name, c.value(s.Rhs[0], len(c.variables))
 		if s.Tok == token.DEFINE {
-			m.named[name], free = value, free+1
+			c.variables[name] = value
 		} else {
-			m.store(value, name)
+			m.move(m.at(name), value)
 		}
 	}
 }
 
-// value returns the register of an expression: a named one, or the temporary free. It may change later temporaries.
-func (m elementMachine[R]) value(e ast.Expr, free int) R {
+// value returns the register of an expression: a named one, or number free. It may change later ones.
+func (c compiler) value(e ast.Expr, free int) string {
 	switch e := e.(type) {
 	case *ast.ParenExpr:
-		return m.value(e.X, free)
+		return c.value(e.X, free)
 	case *ast.BinaryExpr:
-		return m.binary(e.Op.String(), e.X, e.Y, free)
+		return c.binary(e.Op.String(), e.X, e.Y, free)
 	case *ast.CallExpr:
 		name := e.Fun.(*ast.Ident).Name
 		if name == "fma" {
-			return m.fma(e.Args[0], e.Args[1], e.Args[2], free)
+			return c.fma(e.Args[0], e.Args[1], e.Args[2], free)
 		}
-		return m.binary(name, e.Args[0], e.Args[len(e.Args)-1], free)
+		return c.binary(name, e.Args[0], e.Args[len(e.Args)-1], free)
 	}
-	name := e.(*ast.Ident).Name
-	if r, ok := m.named[name]; ok {
-		return r
+	switch name := e.(*ast.Ident).Name; {
+	case c.variables[name] != "":
+		return c.variables[name]
+	case name == "one":
+		return c.name(name)
+	case name[0] == 's':
+		return c.vector(int(name[1] - '0'))
+	default:
+		c.move(c.register(free), c.at(name))
+		return c.register(free)
 	}
-	m.load(m.temporary(free), name)
-	return m.temporary(free)
 }
 
 // operands are the values of two expressions, of which the second may stay in memory.
-func (m elementMachine[R]) operands(x, y ast.Expr, free int) (a, b R) {
-	if a = m.value(x, free); x == y {
+func (c compiler) operands(x, y ast.Expr, free int) (a, b string) {
+	if a = c.value(x, free); x == y {
 		return a, a
 	}
-	if id, ok := y.(*ast.Ident); ok && m.memory != nil && strings.Contains("dxyz", id.Name) {
-		return a, m.memory(id.Name)
+	if id, ok := y.(*ast.Ident); ok && strings.Contains("dxyz", id.Name) {
+		return a, c.at(id.Name)
 	}
-	if a == m.temporary(free) {
+	if a == c.register(free) {
 		free++
 	}
-	return a, m.value(y, free)
+	return a, c.value(y, free)
 }
 
-func (m elementMachine[R]) binary(op string, x, y ast.Expr, free int) R {
-	a, b := m.operands(x, y, free)
-	m.do(op, m.temporary(free), a, b)
-	return m.temporary(free)
+func (c compiler) binary(op string, x, y ast.Expr, free int) string {
+	a, b := c.operands(x, y, free)
+	c.do(op, c.register(free), a, b)
+	return c.register(free)
 }
 
-// fma leaves x·y + z where x was computed, if the target can and y is named, or else where z is.
-func (m elementMachine[R]) fma(x, y, z ast.Expr, free int) R {
-	d := m.temporary(free)
-	if _, computed := x.(*ast.BinaryExpr); computed && m.scaleAdd != nil {
-		_, b := m.operands(x, z, free)
-		m.scaleAdd(d, m.named[y.(*ast.Ident).Name], b)
+// fma leaves x·y + z where x was computed, for which y must be named, or else where z is.
+func (c compiler) fma(x, y, z ast.Expr, free int) string {
+	d := c.register(free)
+	if _, computed := x.(*ast.BinaryExpr); computed {
+		_, b := c.operands(x, z, free)
+		c.do("scaleAdd", d, c.value(y, free), b)
 		return d
 	}
-	if sum := m.value(z, free); sum != d {
-		m.do("move", d, sum, sum)
+	if sum := c.value(z, free); sum != d {
+		c.move(d, sum)
 	}
-	a, b := m.operands(x, y, free+1)
-	m.do("fma", d, a, b)
+	a, b := c.operands(x, y, free+1)
+	c.do("fma", d, a, b)
 	return d
-}
-
-// element writes a formula for the tensors at off in R8 to R11, plus AX.
-func (t *target) element(f formula, off int, scalar, temporary func(i int) string) {
-	memory := func(tensor string) string { return fmt.Sprintf("%d(R%d)(AX*1)", off, 8+strings.Index("dxyz", tensor)) }
-	forms := map[string]string{
-		"+": "VADDPS", "-": "VSUBPS", "*": "VMULPS", "/": "VDIVPS", "&": "VANDPS", "^": "VXORPS", "max": "VMAXPS", "fma": "VFMADD231PS",
-	}
-	m := elementMachine[string]{
-		named: map[string]string{"one": t.v(oneRegister)}, temporary: temporary, memory: memory,
-		load:     func(r, tensor string) { t.p("VMOVUPS %s, %s", memory(tensor), r) },
-		store:    func(r, tensor string) { t.p("VMOVUPS %s, %s", r, memory(tensor)) },
-		scaleAdd: func(d, a, b string) { t.p("VFMADD213PS %s, %s, %s", b, a, d) },
-		do: func(op, d, a, b string) {
-			switch op {
-			case "sqrt":
-				t.p("VSQRTPS %s, %s", a, d)
-			case "&^":
-				t.p("VANDNPS %s, %s, %s", a, b, d)
-			default:
-				t.p("%s %s, %s, %s", forms[op], b, a, d)
-			}
-		},
-	}
-	for i := range f.scalars() {
-		m.named[fmt.Sprint("s", i)] = scalar(i)
-	}
-	m.write(f)
-}
-
-// elements loads what a formula needs, and returns what writes it for the tensors at off from their pointers.
-func (g *group) elements(f formula, scalars []vec, pointers ...string) func(off int) {
-	forms := map[string]string{
-		"+": "fadd", "-": "fsub", "*": "fmul", "/": "fdiv", "&": "and", "^": "eor", "&^": "bic", "max": "fmax", "fma": "fmla", "sqrt": "fsqrt", "move": "mov",
-	}
-	named := map[string]vec{}
-	for i, s := range scalars {
-		named[fmt.Sprint("s", i)] = s
-	}
-	if strings.Contains(f.text, "one") {
-		named["one"] = g.fixed(1)
-	}
-	var temporaries []vec
-	temporary := func(i int) vec {
-		for len(temporaries) <= i {
-			temporaries = append(temporaries, g.wide())
-		}
-		return temporaries[i]
-	}
-	return func(off int) {
-		elementMachine[vec]{
-			named: named, temporary: temporary,
-			load:  func(v vec, tensor string) { g.get(pointers[strings.Index("dxyz", tensor)], off, v) },
-			store: func(v vec, tensor string) { g.put(v, pointers[strings.Index("dxyz", tensor)], off) },
-			do: func(op string, d, a, b vec) {
-				if op == "sqrt" || op == "move" {
-					g.do(forms[op], d, a)
-				} else {
-					g.do(forms[op], d, a, b)
-				}
-			},
-		}.write(f)
-	}
 }

@@ -4,8 +4,8 @@
 // It knows two targets of one shape: AVX-512, where a group of 16 lanes is one
 // register, and AVX2, where a kernel works on half a group and mostly is called twice.
 // The kernels of arm64's Advanced SIMD (NEON), where a group is four registers,
-// are written on their own: 32 registers and multiplication by one element of a
-// register lead to other loops.
+// have their own loops: they have 32 registers, and multiply by one element of a
+// register. What is done to one element is written once, as a formula or in steps.
 package main
 
 import (

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"math"
 	"strings"
 )
 
@@ -106,9 +105,9 @@ func (t *target) plane(s stream) {
 func (t *target) planes() {
 	t.formulaPlanes()
 	t.simplePlanes()
-	t.siluPlanes()
+	t.expPlanes(siluKernels...)
 	t.siluBase2Planes()
-	t.tanhPlanes()
+	t.expPlanes(tanhKernel)
 	t.geluPlanes()
 	t.reductions()
 	t.quads()
@@ -166,108 +165,6 @@ func (t *target) simplePlanes() {
 	}})
 }
 
-// expConstants are the constants of kernel.Exp and of the kernels built on it.
-var expConstants = map[string]float32{
-	"expLow": -86.5, "expHigh": 88, "log2E": math.Log2E, "round": 12582912,
-	"minusLn2High": -0.693359375, "minusLn2Low": 2.12194440e-4,
-	"exp5": 1.9875691500e-4, "exp4": 1.3981999507e-3, "exp3": 8.3334519073e-3,
-	"exp2": 4.1665795894e-2, "exp1": 1.6666665459e-1, "exp0": 5.0000001201e-1,
-	"one": 1, "signBit": float32(math.Copysign(0, -1)),
-}
-
-func (t *target) keepExp() { t.keep(expConstants) }
-
-func (t *target) expConstant(name string) string { return t.constant(name, expConstants[name]) }
-
-// exp replaces x by e^x, by the steps of kernel.Exp, using two other registers.
-func (t *target) exp(x, a, b string) {
-	round := t.expConstant("round")
-	t.p("VMOVUPS %s, %s", t.expConstant("expLow"), a)
-	t.p("VMAXPS %s, %s, %s", x, a, x)
-	t.p("VMOVUPS %s, %s", t.expConstant("expHigh"), a)
-	t.p("VMINPS %s, %s, %s", x, a, x)
-	t.p("VMOVUPS %s, %s", t.expConstant("log2E"), a)
-	t.p("VFMADD213PS %s, %s, %s", round, x, a) // t
-	t.p("VSUBPS %s, %s, %s", round, a, b)      // n
-	t.p("VFMADD231PS %s, %s, %s", t.expConstant("minusLn2High"), b, x)
-	t.p("VFMADD231PS %s, %s, %s", t.expConstant("minusLn2Low"), b, x) // r
-	t.p("VMOVUPS %s, %s", t.expConstant("exp5"), b)
-	t.p("VFMADD213PS %s, %s, %s", t.expConstant("exp4"), x, b)
-	t.p("VFMADD213PS %s, %s, %s", t.expConstant("exp3"), x, b)
-	t.p("VFMADD213PS %s, %s, %s", t.expConstant("exp2"), x, b)
-	t.p("VFMADD213PS %s, %s, %s", t.expConstant("exp1"), x, b)
-	t.p("VFMADD213PS %s, %s, %s", t.expConstant("exp0"), x, b)
-	t.p("VMULPS %s, %s, %s", x, b, b)      // p·r
-	t.p("VFMADD213PS %s, %s, %s", x, x, b) // p·r·r + r
-	t.p("VADDPS %s, %s, %s", t.expConstant("one"), b, b)
-	t.p("VPSLLD $23, %s, %s", a, a)
-	t.p("VPADDD %s, %s, %s", t.expConstant("one"), a, a)
-	t.p("VMULPS %s, %s, %s", b, a, x)
-}
-
-// sigmoid sets s to 1/(1+e^-x), keeping x.
-func (t *target) sigmoid(x, s, a, b string) {
-	t.p("VXORPS %s, %s, %s", t.expConstant("signBit"), x, s)
-	t.exp(s, a, b)
-	t.p("VADDPS %s, %s, %s", t.expConstant("one"), s, s)
-	t.p("VMOVUPS %s, %s", t.expConstant("one"), a)
-	t.p("VDIVPS %s, %s, %s", s, a, s)
-}
-
-// silu replaces x by x/(1+e^-x).
-func (t *target) silu(x, s, a, b string) {
-	t.p("VXORPS %s, %s, %s", t.expConstant("signBit"), x, s)
-	t.exp(s, a, b)
-	t.p("VADDPS %s, %s, %s", t.expConstant("one"), s, s)
-	t.p("VDIVPS %s, %s, %s", s, x, x)
-}
-
-// siluSlope replaces x by the derivative of x·sigmoid(x).
-func (t *target) siluSlope(x, s, a, b string) {
-	t.sigmoid(x, s, a, b)
-	t.p("VMOVUPS %s, %s", t.expConstant("one"), a)
-	t.p("VSUBPS %s, %s, %s", s, a, b)
-	t.p("VFMADD213PS %s, %s, %s", a, b, x)
-	t.p("VMULPS %s, %s, %s", s, x, x)
-}
-
-func (t *target) siluPlanes() {
-	t.plane(stream{op: "opSiLU", name: "silu", unroll: 3, mixed: true, setup: t.keepExp, one: func(u, off int) {
-		x := t.v(4 * u)
-		t.p("VMOVUPS %d(R9)(AX*1), %s", off, x)
-		t.silu(x, t.v(4*u+1), t.v(4*u+2), t.v(4*u+3))
-		t.p("VMOVUPS %s, %d(R8)(AX*1)", x, off)
-	}})
-	slope := func(u, off int) string {
-		x := t.v(4 * u)
-		t.p("VMOVUPS %d(R9)(AX*1), %s", off, x)
-		t.siluSlope(x, t.v(4*u+1), t.v(4*u+2), t.v(4*u+3))
-		t.p("VMULPS %d(R10)(AX*1), %[2]s, %[2]s", off, x)
-		return x
-	}
-	t.plane(stream{op: "opSiLUBackward", name: "siluBackward", unroll: 3, mixed: true, setup: t.keepExp, one: func(u, off int) {
-		t.p("VMOVUPS %s, %d(R8)(AX*1)", slope(u, off), off)
-	}})
-	t.plane(stream{op: "opSiLUBackwardAdd", name: "siluBackwardAdd", unroll: 3, mixed: true, setup: t.keepExp, one: func(u, off int) {
-		x := slope(u, off)
-		t.p("VADDPS %d(R8)(AX*1), %[2]s, %[2]s", off, x)
-		t.p("VMOVUPS %s, %d(R8)(AX*1)", x, off)
-	}})
-}
-
-func (t *target) tanhPlanes() {
-	t.plane(stream{op: "opTanh", name: "tanh", unroll: 3, mixed: true, setup: t.keepExp, one: func(u, off int) {
-		x, a, b := t.v(4*u), t.v(4*u+1), t.v(4*u+2)
-		t.p("VMOVUPS %d(R9)(AX*1), %s", off, x)
-		t.p("VADDPS %[1]s, %[1]s, %[1]s", x)
-		t.exp(x, a, b)
-		t.p("VSUBPS %s, %s, %s", t.expConstant("one"), x, a)
-		t.p("VADDPS %s, %[2]s, %[2]s", t.expConstant("one"), x)
-		t.p("VDIVPS %s, %s, %s", x, a, x)
-		t.p("VMOVUPS %s, %d(R8)(AX*1)", x, off)
-	}})
-}
-
 // fetchAhead is how far ahead of their use lines are fetched, in bytes.
 const fetchAhead = 4096
 
@@ -278,7 +175,8 @@ func (t *target) formulaPlanes() {
 	for _, f := range planeFormulas {
 		setup := func() {
 			if t.vectors(oneRegister+1, f.scalars()); strings.Contains(f.text, "one") {
-				t.p("VMOVUPS %s, %s", t.expConstant("one"), t.v(oneRegister))
+				t.p("VMOVUPS %s, %s", t.constant("one", 1), t.v(oneRegister))
+				t.resident = map[string]int{"one": oneRegister}
 			}
 		}
 		t.plane(stream{op: f.op(), name: f.name, whole: f.name == "copy" || f.name == "add", unroll: 4, setup: setup, one: func(u, off int) {
@@ -288,61 +186,11 @@ func (t *target) formulaPlanes() {
 			if f.name == "affine" { // the next op's input, while this one computes
 				t.p("PREFETCHT1 %d(R10)(AX*1)", off)
 			}
-			t.element(f, off, func(i int) string { return t.v(oneRegister + 1 + i) }, func(i int) string { return t.v(u + 4*i) })
+			m := t.machine(off, func(i int) string { return t.v(oneRegister + 1 + i) })
+			m.register = func(i int) string { return t.v(u + 4*i) }
+			f.write(m)
 		}})
 	}
-}
-
-// reductions keep four chains, of the columns congruent modulo 4.
-func (t *target) reductions() {
-	zero := func(from, n int) {
-		for i := range n {
-			t.p("VXORPS %[1]s, %[1]s, %[1]s", t.v(from+i))
-		}
-	}
-	// fold adds (s0+s1) + (s2+s3) to a vector of the arguments.
-	fold := func(from, vector int) {
-		t.p("VADDPS %s, %s, %s", t.v(from+1), t.v(from), t.v(from))
-		t.p("VADDPS %s, %s, %s", t.v(from+3), t.v(from+2), t.v(from+2))
-		t.p("VADDPS %s, %s, %s", t.v(from+2), t.v(from), t.v(from))
-		t.p("VADDPS %d(DX), %[2]s, %[2]s", 64*vector, t.v(from))
-		t.p("VMOVUPS %s, %d(DX)", t.v(from), 64*vector)
-	}
-	t.plane(stream{op: "opSum", name: "sum", unroll: 4,
-		setup:  func() { zero(0, 4) },
-		one:    func(u, off int) { t.p("VADDPS %d(R9)(AX*1), %[2]s, %[2]s", off, t.v(u)) },
-		finish: func() { fold(0, 0) },
-	})
-	t.plane(stream{op: "opSquares", name: "squares", unroll: 4,
-		setup: func() { zero(0, 4); t.vectors(8, 1) },
-		one: func(u, off int) {
-			t.p("VMOVUPS %d(R9)(AX*1), %s", off, t.v(4+u))
-			t.p("VSUBPS %s, %[2]s, %[2]s", t.v(8), t.v(4+u))
-			t.p("VFMADD231PS %[1]s, %[1]s, %[2]s", t.v(4+u), t.v(u))
-		},
-		finish: func() { fold(0, 1) },
-	})
-	t.plane(stream{op: "opSquaredDifference", name: "squaredDifference", unroll: 4,
-		setup: func() { zero(0, 4) },
-		one: func(u, off int) {
-			t.p("VMOVUPS %d(R9)(AX*1), %s", off, t.v(4+u))
-			t.p("VSUBPS %d(R10)(AX*1), %[2]s, %[2]s", off, t.v(4+u))
-			t.p("VFMADD231PS %[1]s, %[1]s, %[2]s", t.v(4+u), t.v(u))
-		},
-		finish: func() { fold(0, 0) },
-	})
-	t.plane(stream{op: "opNormSums", name: "normSums", unroll: 4,
-		setup: func() { zero(0, 8); t.vectors(8, 1); t.p("VMOVUPS 192(DX), %s", t.v(9)) },
-		one: func(u, off int) {
-			t.p("VMOVUPS %d(R9)(AX*1), %s", off, t.v(10))
-			t.p("VSUBPS %s, %[2]s, %[2]s", t.v(8), t.v(10))
-			t.p("VMULPS %s, %[2]s, %[2]s", t.v(9), t.v(10))
-			t.p("VMOVUPS %d(R10)(AX*1), %s", off, t.v(11))
-			t.p("VADDPS %s, %[2]s, %[2]s", t.v(11), t.v(u))
-			t.p("VFMADD231PS %s, %s, %s", t.v(11), t.v(10), t.v(4+u))
-		},
-		finish: func() { fold(0, 4); fold(4, 5) },
-	})
 }
 
 // quads are the ops between a plane and one of twice its height and width. SI

@@ -4754,8 +4754,8 @@ TEXT axpyNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_x(R0), R2
 	MOVD planeArgs_y(R0), R3
 	MOVD planeArgs_rows(R0), R12
-	FLDPQ 0(R13), (F0, F1)
-	FLDPQ 32(R13), (F2, F3)
+	FLDPQ 0(R13), (F4, F5)
+	FLDPQ 32(R13), (F6, F7)
 
 row:
 	MOVD planeArgs_cols(R0), R14
@@ -4764,16 +4764,16 @@ row:
 	MOVD R3, R6
 
 main:
-	FLDPQ 0(R4), (F4, F5)
-	FLDPQ 32(R4), (F6, F7)
+	FLDPQ 0(R4), (F0, F1)
+	FLDPQ 32(R4), (F2, F3)
 	FLDPQ 0(R5), (F8, F9)
 	FLDPQ 32(R5), (F10, F11)
-	VFMLA V8.S4, V0.S4, V4.S4
-	VFMLA V9.S4, V1.S4, V5.S4
-	VFMLA V10.S4, V2.S4, V6.S4
-	VFMLA V11.S4, V3.S4, V7.S4
-	FSTPQ (F4, F5), 0(R4)
-	FSTPQ (F6, F7), 32(R4)
+	VFMLA V8.S4, V4.S4, V0.S4
+	VFMLA V9.S4, V5.S4, V1.S4
+	VFMLA V10.S4, V6.S4, V2.S4
+	VFMLA V11.S4, V7.S4, V3.S4
+	FSTPQ (F0, F1), 0(R4)
+	FSTPQ (F2, F3), 32(R4)
 	ADD $64, R4
 	ADD $64, R5
 	ADD $64, R6
@@ -4882,8 +4882,8 @@ TEXT scaledDifferenceNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_x(R0), R2
 	MOVD planeArgs_y(R0), R3
 	MOVD planeArgs_rows(R0), R12
-	FLDPQ 0(R13), (F0, F1)
-	FLDPQ 32(R13), (F2, F3)
+	FLDPQ 0(R13), (F8, F9)
+	FLDPQ 32(R13), (F10, F11)
 
 row:
 	MOVD planeArgs_cols(R0), R14
@@ -4892,20 +4892,20 @@ row:
 	MOVD R3, R6
 
 main:
-	FLDPQ 0(R5), (F4, F5)
-	FLDPQ 32(R5), (F6, F7)
-	FLDPQ 0(R6), (F8, F9)
-	FLDPQ 32(R6), (F10, F11)
-	WORD $0x4ea8d484 // fsub v4.4s, v4.4s, v8.4s
-	WORD $0x4ea9d4a5 // fsub v5.4s, v5.4s, v9.4s
-	WORD $0x4eaad4c6 // fsub v6.4s, v6.4s, v10.4s
-	WORD $0x4eabd4e7 // fsub v7.4s, v7.4s, v11.4s
-	WORD $0x6e20dc84 // fmul v4.4s, v4.4s, v0.4s
-	WORD $0x6e21dca5 // fmul v5.4s, v5.4s, v1.4s
-	WORD $0x6e22dcc6 // fmul v6.4s, v6.4s, v2.4s
-	WORD $0x6e23dce7 // fmul v7.4s, v7.4s, v3.4s
-	FSTPQ (F4, F5), 0(R4)
-	FSTPQ (F6, F7), 32(R4)
+	FLDPQ 0(R5), (F0, F1)
+	FLDPQ 32(R5), (F2, F3)
+	FLDPQ 0(R6), (F4, F5)
+	FLDPQ 32(R6), (F6, F7)
+	WORD $0x4ea4d400 // fsub v0.4s, v0.4s, v4.4s
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x4ea6d442 // fsub v2.4s, v2.4s, v6.4s
+	WORD $0x4ea7d463 // fsub v3.4s, v3.4s, v7.4s
+	WORD $0x6e28dc00 // fmul v0.4s, v0.4s, v8.4s
+	WORD $0x6e29dc21 // fmul v1.4s, v1.4s, v9.4s
+	WORD $0x6e2adc42 // fmul v2.4s, v2.4s, v10.4s
+	WORD $0x6e2bdc63 // fmul v3.4s, v3.4s, v11.4s
+	FSTPQ (F0, F1), 0(R4)
+	FSTPQ (F2, F3), 32(R4)
 	ADD $64, R4
 	ADD $64, R5
 	ADD $64, R6
@@ -4930,8 +4930,8 @@ TEXT scaledDifferenceAddNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_x(R0), R2
 	MOVD planeArgs_y(R0), R3
 	MOVD planeArgs_rows(R0), R12
-	FLDPQ 0(R13), (F0, F1)
-	FLDPQ 32(R13), (F2, F3)
+	FLDPQ 0(R13), (F8, F9)
+	FLDPQ 32(R13), (F10, F11)
 
 row:
 	MOVD planeArgs_cols(R0), R14
@@ -4940,20 +4940,20 @@ row:
 	MOVD R3, R6
 
 main:
+	FLDPQ 0(R5), (F0, F1)
+	FLDPQ 32(R5), (F2, F3)
+	FLDPQ 0(R6), (F4, F5)
+	FLDPQ 32(R6), (F6, F7)
+	WORD $0x4ea4d400 // fsub v0.4s, v0.4s, v4.4s
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x4ea6d442 // fsub v2.4s, v2.4s, v6.4s
+	WORD $0x4ea7d463 // fsub v3.4s, v3.4s, v7.4s
 	FLDPQ 0(R4), (F4, F5)
 	FLDPQ 32(R4), (F6, F7)
-	FLDPQ 0(R5), (F8, F9)
-	FLDPQ 32(R5), (F10, F11)
-	FLDPQ 0(R6), (F12, F13)
-	FLDPQ 32(R6), (F14, F15)
-	WORD $0x4eacd508 // fsub v8.4s, v8.4s, v12.4s
-	WORD $0x4eadd529 // fsub v9.4s, v9.4s, v13.4s
-	WORD $0x4eaed54a // fsub v10.4s, v10.4s, v14.4s
-	WORD $0x4eafd56b // fsub v11.4s, v11.4s, v15.4s
-	VFMLA V0.S4, V8.S4, V4.S4
-	VFMLA V1.S4, V9.S4, V5.S4
-	VFMLA V2.S4, V10.S4, V6.S4
-	VFMLA V3.S4, V11.S4, V7.S4
+	VFMLA V8.S4, V0.S4, V4.S4
+	VFMLA V9.S4, V1.S4, V5.S4
+	VFMLA V10.S4, V2.S4, V6.S4
+	VFMLA V11.S4, V3.S4, V7.S4
 	FSTPQ (F4, F5), 0(R4)
 	FSTPQ (F6, F7), 32(R4)
 	ADD $64, R4
@@ -4981,7 +4981,7 @@ TEXT tanhBackwardNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_y(R0), R3
 	MOVD planeArgs_rows(R0), R12
 	MOVD $0x3f800000, R26 // 1
-	VDUP R26, V0.S4
+	VDUP R26, V4.S4
 
 row:
 	MOVD planeArgs_cols(R0), R14
@@ -4990,16 +4990,16 @@ row:
 	MOVD R3, R6
 
 main:
-	FLDPQ 0(R5), (F1, F2)
-	FLDPQ 32(R5), (F3, F4)
-	WORD $0x6e21dc25 // fmul v5.4s, v1.4s, v1.4s
-	WORD $0x6e22dc46 // fmul v6.4s, v2.4s, v2.4s
-	WORD $0x6e23dc67 // fmul v7.4s, v3.4s, v3.4s
-	WORD $0x6e24dc88 // fmul v8.4s, v4.4s, v4.4s
-	WORD $0x4ea5d405 // fsub v5.4s, v0.4s, v5.4s
-	WORD $0x4ea6d406 // fsub v6.4s, v0.4s, v6.4s
-	WORD $0x4ea7d407 // fsub v7.4s, v0.4s, v7.4s
-	WORD $0x4ea8d408 // fsub v8.4s, v0.4s, v8.4s
+	FLDPQ 0(R5), (F0, F1)
+	FLDPQ 32(R5), (F2, F3)
+	WORD $0x6e20dc05 // fmul v5.4s, v0.4s, v0.4s
+	WORD $0x6e21dc26 // fmul v6.4s, v1.4s, v1.4s
+	WORD $0x6e22dc47 // fmul v7.4s, v2.4s, v2.4s
+	WORD $0x6e23dc68 // fmul v8.4s, v3.4s, v3.4s
+	WORD $0x4ea5d485 // fsub v5.4s, v4.4s, v5.4s
+	WORD $0x4ea6d486 // fsub v6.4s, v4.4s, v6.4s
+	WORD $0x4ea7d487 // fsub v7.4s, v4.4s, v7.4s
+	WORD $0x4ea8d488 // fsub v8.4s, v4.4s, v8.4s
 	FLDPQ 0(R6), (F9, F10)
 	FLDPQ 32(R6), (F11, F12)
 	WORD $0x6e29dca5 // fmul v5.4s, v5.4s, v9.4s
@@ -5033,7 +5033,7 @@ TEXT tanhBackwardAddNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_y(R0), R3
 	MOVD planeArgs_rows(R0), R12
 	MOVD $0x3f800000, R26 // 1
-	VDUP R26, V0.S4
+	VDUP R26, V4.S4
 
 row:
 	MOVD planeArgs_cols(R0), R14
@@ -5042,16 +5042,16 @@ row:
 	MOVD R3, R6
 
 main:
-	FLDPQ 0(R5), (F1, F2)
-	FLDPQ 32(R5), (F3, F4)
-	WORD $0x6e21dc25 // fmul v5.4s, v1.4s, v1.4s
-	WORD $0x6e22dc46 // fmul v6.4s, v2.4s, v2.4s
-	WORD $0x6e23dc67 // fmul v7.4s, v3.4s, v3.4s
-	WORD $0x6e24dc88 // fmul v8.4s, v4.4s, v4.4s
-	WORD $0x4ea5d405 // fsub v5.4s, v0.4s, v5.4s
-	WORD $0x4ea6d406 // fsub v6.4s, v0.4s, v6.4s
-	WORD $0x4ea7d407 // fsub v7.4s, v0.4s, v7.4s
-	WORD $0x4ea8d408 // fsub v8.4s, v0.4s, v8.4s
+	FLDPQ 0(R5), (F0, F1)
+	FLDPQ 32(R5), (F2, F3)
+	WORD $0x6e20dc05 // fmul v5.4s, v0.4s, v0.4s
+	WORD $0x6e21dc26 // fmul v6.4s, v1.4s, v1.4s
+	WORD $0x6e22dc47 // fmul v7.4s, v2.4s, v2.4s
+	WORD $0x6e23dc68 // fmul v8.4s, v3.4s, v3.4s
+	WORD $0x4ea5d485 // fsub v5.4s, v4.4s, v5.4s
+	WORD $0x4ea6d486 // fsub v6.4s, v4.4s, v6.4s
+	WORD $0x4ea7d487 // fsub v7.4s, v4.4s, v7.4s
+	WORD $0x4ea8d488 // fsub v8.4s, v4.4s, v8.4s
 	FLDPQ 0(R6), (F9, F10)
 	FLDPQ 32(R6), (F11, F12)
 	WORD $0x6e29dca5 // fmul v5.4s, v5.4s, v9.4s
@@ -5090,12 +5090,12 @@ TEXT affineNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_x(R0), R2
 	MOVD planeArgs_y(R0), R3
 	MOVD planeArgs_rows(R0), R12
-	FLDPQ 0(R13), (F0, F1)
-	FLDPQ 32(R13), (F2, F3)
-	FLDPQ 64(R13), (F4, F5)
-	FLDPQ 96(R13), (F6, F7)
+	FLDPQ 0(R13), (F4, F5)
+	FLDPQ 32(R13), (F6, F7)
 	FLDPQ 128(R13), (F8, F9)
 	FLDPQ 160(R13), (F10, F11)
+	FLDPQ 64(R13), (F12, F13)
+	FLDPQ 96(R13), (F14, F15)
 
 row:
 	MOVD planeArgs_cols(R0), R14
@@ -5104,22 +5104,22 @@ row:
 	MOVD R3, R6
 
 main:
-	VMOV V8.B16, V12.B16
-	VMOV V9.B16, V13.B16
-	VMOV V10.B16, V14.B16
-	VMOV V11.B16, V15.B16
-	FLDPQ 0(R5), (F16, F17)
-	FLDPQ 32(R5), (F18, F19)
-	WORD $0x4ea0d610 // fsub v16.4s, v16.4s, v0.4s
-	WORD $0x4ea1d631 // fsub v17.4s, v17.4s, v1.4s
-	WORD $0x4ea2d652 // fsub v18.4s, v18.4s, v2.4s
-	WORD $0x4ea3d673 // fsub v19.4s, v19.4s, v3.4s
-	VFMLA V4.S4, V16.S4, V12.S4
-	VFMLA V5.S4, V17.S4, V13.S4
-	VFMLA V6.S4, V18.S4, V14.S4
-	VFMLA V7.S4, V19.S4, V15.S4
-	FSTPQ (F12, F13), 0(R4)
-	FSTPQ (F14, F15), 32(R4)
+	FLDPQ 0(R5), (F0, F1)
+	FLDPQ 32(R5), (F2, F3)
+	WORD $0x4ea4d400 // fsub v0.4s, v0.4s, v4.4s
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x4ea6d442 // fsub v2.4s, v2.4s, v6.4s
+	WORD $0x4ea7d463 // fsub v3.4s, v3.4s, v7.4s
+	VMOV V8.B16, V16.B16
+	VMOV V9.B16, V17.B16
+	VMOV V10.B16, V18.B16
+	VMOV V11.B16, V19.B16
+	VFMLA V12.S4, V0.S4, V16.S4
+	VFMLA V13.S4, V1.S4, V17.S4
+	VFMLA V14.S4, V2.S4, V18.S4
+	VFMLA V15.S4, V3.S4, V19.S4
+	FSTPQ (F16, F17), 0(R4)
+	FSTPQ (F18, F19), 32(R4)
 	ADD $64, R4
 	ADD $64, R5
 	ADD $64, R6
@@ -5144,14 +5144,14 @@ TEXT normBackwardNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_x(R0), R2
 	MOVD planeArgs_y(R0), R3
 	MOVD planeArgs_rows(R0), R12
-	FLDPQ 0(R13), (F0, F1)
-	FLDPQ 32(R13), (F2, F3)
-	FLDPQ 64(R13), (F4, F5)
-	FLDPQ 96(R13), (F6, F7)
-	FLDPQ 128(R13), (F8, F9)
-	FLDPQ 160(R13), (F10, F11)
-	FLDPQ 192(R13), (F12, F13)
-	FLDPQ 224(R13), (F14, F15)
+	FLDPQ 0(R13), (F4, F5)
+	FLDPQ 32(R13), (F6, F7)
+	FLDPQ 192(R13), (F8, F9)
+	FLDPQ 224(R13), (F10, F11)
+	FLDPQ 128(R13), (F12, F13)
+	FLDPQ 160(R13), (F14, F15)
+	FLDPQ 64(R13), (F20, F21)
+	FLDPQ 96(R13), (F22, F23)
 
 row:
 	MOVD planeArgs_cols(R0), R14
@@ -5160,26 +5160,26 @@ row:
 	MOVD R3, R6
 
 main:
-	VMOV V12.B16, V16.B16
-	VMOV V13.B16, V17.B16
-	VMOV V14.B16, V18.B16
-	VMOV V15.B16, V19.B16
-	FLDPQ 0(R5), (F20, F21)
-	FLDPQ 32(R5), (F22, F23)
-	WORD $0x4ea0d694 // fsub v20.4s, v20.4s, v0.4s
-	WORD $0x4ea1d6b5 // fsub v21.4s, v21.4s, v1.4s
-	WORD $0x4ea2d6d6 // fsub v22.4s, v22.4s, v2.4s
-	WORD $0x4ea3d6f7 // fsub v23.4s, v23.4s, v3.4s
-	VFMLA V8.S4, V20.S4, V16.S4
-	VFMLA V9.S4, V21.S4, V17.S4
-	VFMLA V10.S4, V22.S4, V18.S4
-	VFMLA V11.S4, V23.S4, V19.S4
-	FLDPQ 0(R6), (F20, F21)
-	FLDPQ 32(R6), (F22, F23)
-	VFMLA V20.S4, V4.S4, V16.S4
-	VFMLA V21.S4, V5.S4, V17.S4
-	VFMLA V22.S4, V6.S4, V18.S4
-	VFMLA V23.S4, V7.S4, V19.S4
+	FLDPQ 0(R5), (F0, F1)
+	FLDPQ 32(R5), (F2, F3)
+	WORD $0x4ea4d400 // fsub v0.4s, v0.4s, v4.4s
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x4ea6d442 // fsub v2.4s, v2.4s, v6.4s
+	WORD $0x4ea7d463 // fsub v3.4s, v3.4s, v7.4s
+	VMOV V8.B16, V16.B16
+	VMOV V9.B16, V17.B16
+	VMOV V10.B16, V18.B16
+	VMOV V11.B16, V19.B16
+	VFMLA V12.S4, V0.S4, V16.S4
+	VFMLA V13.S4, V1.S4, V17.S4
+	VFMLA V14.S4, V2.S4, V18.S4
+	VFMLA V15.S4, V3.S4, V19.S4
+	FLDPQ 0(R6), (F0, F1)
+	FLDPQ 32(R6), (F2, F3)
+	VFMLA V0.S4, V20.S4, V16.S4
+	VFMLA V1.S4, V21.S4, V17.S4
+	VFMLA V2.S4, V22.S4, V18.S4
+	VFMLA V3.S4, V23.S4, V19.S4
 	FSTPQ (F16, F17), 0(R4)
 	FSTPQ (F18, F19), 32(R4)
 	ADD $64, R4
@@ -5206,14 +5206,14 @@ TEXT normBackwardAddNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_x(R0), R2
 	MOVD planeArgs_y(R0), R3
 	MOVD planeArgs_rows(R0), R12
-	FLDPQ 0(R13), (F0, F1)
-	FLDPQ 32(R13), (F2, F3)
-	FLDPQ 64(R13), (F4, F5)
-	FLDPQ 96(R13), (F6, F7)
-	FLDPQ 128(R13), (F8, F9)
-	FLDPQ 160(R13), (F10, F11)
-	FLDPQ 192(R13), (F12, F13)
-	FLDPQ 224(R13), (F14, F15)
+	FLDPQ 0(R13), (F4, F5)
+	FLDPQ 32(R13), (F6, F7)
+	FLDPQ 192(R13), (F8, F9)
+	FLDPQ 224(R13), (F10, F11)
+	FLDPQ 128(R13), (F12, F13)
+	FLDPQ 160(R13), (F14, F15)
+	FLDPQ 64(R13), (F20, F21)
+	FLDPQ 96(R13), (F22, F23)
 
 row:
 	MOVD planeArgs_cols(R0), R14
@@ -5222,32 +5222,32 @@ row:
 	MOVD R3, R6
 
 main:
-	VMOV V12.B16, V16.B16
-	VMOV V13.B16, V17.B16
-	VMOV V14.B16, V18.B16
-	VMOV V15.B16, V19.B16
-	FLDPQ 0(R5), (F20, F21)
-	FLDPQ 32(R5), (F22, F23)
-	WORD $0x4ea0d694 // fsub v20.4s, v20.4s, v0.4s
-	WORD $0x4ea1d6b5 // fsub v21.4s, v21.4s, v1.4s
-	WORD $0x4ea2d6d6 // fsub v22.4s, v22.4s, v2.4s
-	WORD $0x4ea3d6f7 // fsub v23.4s, v23.4s, v3.4s
-	VFMLA V8.S4, V20.S4, V16.S4
-	VFMLA V9.S4, V21.S4, V17.S4
-	VFMLA V10.S4, V22.S4, V18.S4
-	VFMLA V11.S4, V23.S4, V19.S4
-	FLDPQ 0(R6), (F20, F21)
-	FLDPQ 32(R6), (F22, F23)
-	VFMLA V20.S4, V4.S4, V16.S4
-	VFMLA V21.S4, V5.S4, V17.S4
-	VFMLA V22.S4, V6.S4, V18.S4
-	VFMLA V23.S4, V7.S4, V19.S4
-	FLDPQ 0(R4), (F20, F21)
-	FLDPQ 32(R4), (F22, F23)
-	WORD $0x4e34d610 // fadd v16.4s, v16.4s, v20.4s
-	WORD $0x4e35d631 // fadd v17.4s, v17.4s, v21.4s
-	WORD $0x4e36d652 // fadd v18.4s, v18.4s, v22.4s
-	WORD $0x4e37d673 // fadd v19.4s, v19.4s, v23.4s
+	FLDPQ 0(R5), (F0, F1)
+	FLDPQ 32(R5), (F2, F3)
+	WORD $0x4ea4d400 // fsub v0.4s, v0.4s, v4.4s
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x4ea6d442 // fsub v2.4s, v2.4s, v6.4s
+	WORD $0x4ea7d463 // fsub v3.4s, v3.4s, v7.4s
+	VMOV V8.B16, V16.B16
+	VMOV V9.B16, V17.B16
+	VMOV V10.B16, V18.B16
+	VMOV V11.B16, V19.B16
+	VFMLA V12.S4, V0.S4, V16.S4
+	VFMLA V13.S4, V1.S4, V17.S4
+	VFMLA V14.S4, V2.S4, V18.S4
+	VFMLA V15.S4, V3.S4, V19.S4
+	FLDPQ 0(R6), (F0, F1)
+	FLDPQ 32(R6), (F2, F3)
+	VFMLA V0.S4, V20.S4, V16.S4
+	VFMLA V1.S4, V21.S4, V17.S4
+	VFMLA V2.S4, V22.S4, V18.S4
+	VFMLA V3.S4, V23.S4, V19.S4
+	FLDPQ 0(R4), (F0, F1)
+	FLDPQ 32(R4), (F2, F3)
+	WORD $0x4e20d610 // fadd v16.4s, v16.4s, v0.4s
+	WORD $0x4e21d631 // fadd v17.4s, v17.4s, v1.4s
+	WORD $0x4e22d652 // fadd v18.4s, v18.4s, v2.4s
+	WORD $0x4e23d673 // fadd v19.4s, v19.4s, v3.4s
 	FSTPQ (F16, F17), 0(R4)
 	FSTPQ (F18, F19), 32(R4)
 	ADD $64, R4
@@ -5416,32 +5416,34 @@ TEXT siluNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_x(R0), R2
 	MOVD planeArgs_y(R0), R3
 	MOVD planeArgs_rows(R0), R12
-	MOVD $0xc2ad0000, R26 // -86.5
-	VDUP R26, V0.S4
-	MOVD $0x42b00000, R26 // 88
-	VDUP R26, V1.S4
-	MOVD $0x3fb8aa3b, R26 // 1.442695
+	MOVD $0x80000000, R26 // -0
 	VDUP R26, V2.S4
-	MOVD $0x4b400000, R26 // 1.2582912e+07
-	VDUP R26, V3.S4
-	MOVD $0xbf318000, R26 // -0.6933594
-	VDUP R26, V4.S4
-	MOVD $0x395e8083, R26 // 0.00021219444
+	MOVD $0xc2ad0000, R26 // -86.5
 	VDUP R26, V5.S4
-	MOVD $0x39506967, R26 // 0.00019875691
+	MOVD $0x42b00000, R26 // 88
 	VDUP R26, V6.S4
-	MOVD $0x3ab743ce, R26 // 0.0013981999
+	MOVD $0x3fb8aa3b, R26 // 1.442695
 	VDUP R26, V7.S4
-	MOVD $0x3c088908, R26 // 0.008333452
+	MOVD $0x4b400000, R26 // 1.2582912e+07
 	VDUP R26, V8.S4
+	MOVD $0xbf318000, R26 // -0.6933594
+	VDUP R26, V15.S4
+	MOVD $0x395e8083, R26 // 0.00021219444
+	VDUP R26, V16.S4
+	MOVD $0x39506967, R26 // 0.00019875691
+	VDUP R26, V17.S4
+	MOVD $0x3ab743ce, R26 // 0.0013981999
+	VDUP R26, V18.S4
+	MOVD $0x3c088908, R26 // 0.008333452
+	VDUP R26, V19.S4
 	MOVD $0x3d2aa9c1, R26 // 0.041665796
-	VDUP R26, V9.S4
+	VDUP R26, V20.S4
 	MOVD $0x3e2aaaaa, R26 // 0.16666666
-	VDUP R26, V10.S4
+	VDUP R26, V21.S4
 	MOVD $0x3f000000, R26 // 0.5
-	VDUP R26, V11.S4
+	VDUP R26, V22.S4
 	MOVD $0x3f800000, R26 // 1
-	VDUP R26, V12.S4
+	VDUP R26, V23.S4
 
 row:
 	MOVD planeArgs_cols(R0), R14
@@ -5450,118 +5452,118 @@ row:
 	MOVD R3, R6
 
 main:
-	FLDPQ 0(R5), (F21, F22)
-	WORD $0x6ea0fab1 // fneg v17.4s, v21.4s
-	WORD $0x6ea0fad2 // fneg v18.4s, v22.4s
-	WORD $0x4e20f631 // fmax v17.4s, v17.4s, v0.4s
-	WORD $0x4e20f652 // fmax v18.4s, v18.4s, v0.4s
-	WORD $0x4ea1f631 // fmin v17.4s, v17.4s, v1.4s
-	WORD $0x4ea1f652 // fmin v18.4s, v18.4s, v1.4s
+	FLDPQ 0(R5), (F0, F1)
+	VEOR V2.B16, V0.B16, V3.B16
+	VEOR V2.B16, V1.B16, V4.B16
+	WORD $0x4e23f4a3 // fmax v3.4s, v5.4s, v3.4s
+	WORD $0x4e24f4a4 // fmax v4.4s, v5.4s, v4.4s
+	WORD $0x4ea3f4c3 // fmin v3.4s, v6.4s, v3.4s
+	WORD $0x4ea4f4c4 // fmin v4.4s, v6.4s, v4.4s
+	VMOV V8.B16, V9.B16
+	VMOV V8.B16, V10.B16
+	VFMLA V3.S4, V7.S4, V9.S4
+	VFMLA V4.S4, V7.S4, V10.S4
+	WORD $0x4ea8d52d // fsub v13.4s, v9.4s, v8.4s
+	WORD $0x4ea8d54e // fsub v14.4s, v10.4s, v8.4s
+	VFMLA V15.S4, V13.S4, V3.S4
+	VFMLA V15.S4, V14.S4, V4.S4
+	VFMLA V16.S4, V13.S4, V3.S4
+	VFMLA V16.S4, V14.S4, V4.S4
+	VMOV V18.B16, V11.B16
+	VMOV V18.B16, V12.B16
+	VFMLA V3.S4, V17.S4, V11.S4
+	VFMLA V4.S4, V17.S4, V12.S4
+	VMOV V19.B16, V13.B16
+	VMOV V19.B16, V14.B16
+	VFMLA V3.S4, V11.S4, V13.S4
+	VFMLA V4.S4, V12.S4, V14.S4
+	VMOV V20.B16, V11.B16
+	VMOV V20.B16, V12.B16
+	VFMLA V3.S4, V13.S4, V11.S4
+	VFMLA V4.S4, V14.S4, V12.S4
+	VMOV V21.B16, V13.B16
+	VMOV V21.B16, V14.B16
+	VFMLA V3.S4, V11.S4, V13.S4
+	VFMLA V4.S4, V12.S4, V14.S4
+	VMOV V22.B16, V11.B16
+	VMOV V22.B16, V12.B16
+	VFMLA V3.S4, V13.S4, V11.S4
+	VFMLA V4.S4, V14.S4, V12.S4
+	WORD $0x6e23dd6b // fmul v11.4s, v11.4s, v3.4s
+	WORD $0x6e24dd8c // fmul v12.4s, v12.4s, v4.4s
 	VMOV V3.B16, V13.B16
-	VMOV V3.B16, V14.B16
-	VFMLA V2.S4, V17.S4, V13.S4
-	VFMLA V2.S4, V18.S4, V14.S4
-	WORD $0x4ea3d5af // fsub v15.4s, v13.4s, v3.4s
-	WORD $0x4ea3d5d0 // fsub v16.4s, v14.4s, v3.4s
-	VFMLA V4.S4, V15.S4, V17.S4
-	VFMLA V4.S4, V16.S4, V18.S4
-	VFMLA V5.S4, V15.S4, V17.S4
-	VFMLA V5.S4, V16.S4, V18.S4
-	VMOV V7.B16, V19.B16
-	VMOV V7.B16, V20.B16
-	VFMLA V6.S4, V17.S4, V19.S4
-	VFMLA V6.S4, V18.S4, V20.S4
-	VMOV V8.B16, V15.B16
-	VMOV V8.B16, V16.B16
-	VFMLA V17.S4, V19.S4, V15.S4
-	VFMLA V18.S4, V20.S4, V16.S4
-	VMOV V9.B16, V19.B16
-	VMOV V9.B16, V20.B16
-	VFMLA V17.S4, V15.S4, V19.S4
-	VFMLA V18.S4, V16.S4, V20.S4
-	VMOV V10.B16, V15.B16
-	VMOV V10.B16, V16.B16
-	VFMLA V17.S4, V19.S4, V15.S4
-	VFMLA V18.S4, V20.S4, V16.S4
-	VMOV V11.B16, V19.B16
-	VMOV V11.B16, V20.B16
-	VFMLA V17.S4, V15.S4, V19.S4
-	VFMLA V18.S4, V16.S4, V20.S4
-	WORD $0x6e31de73 // fmul v19.4s, v19.4s, v17.4s
-	WORD $0x6e32de94 // fmul v20.4s, v20.4s, v18.4s
-	VMOV V17.B16, V15.B16
-	VMOV V18.B16, V16.B16
-	VFMLA V17.S4, V19.S4, V15.S4
-	VFMLA V18.S4, V20.S4, V16.S4
-	WORD $0x4e2cd5ef // fadd v15.4s, v15.4s, v12.4s
-	WORD $0x4e2cd610 // fadd v16.4s, v16.4s, v12.4s
-	VSHL $23, V13.S4, V13.S4
-	VSHL $23, V14.S4, V14.S4
-	VADD V12.S4, V13.S4, V13.S4
-	VADD V12.S4, V14.S4, V14.S4
-	WORD $0x6e2dddf1 // fmul v17.4s, v15.4s, v13.4s
-	WORD $0x6e2ede12 // fmul v18.4s, v16.4s, v14.4s
-	WORD $0x4e2cd631 // fadd v17.4s, v17.4s, v12.4s
-	WORD $0x4e2cd652 // fadd v18.4s, v18.4s, v12.4s
-	WORD $0x6e31feb5 // fdiv v21.4s, v21.4s, v17.4s
-	WORD $0x6e32fed6 // fdiv v22.4s, v22.4s, v18.4s
-	FSTPQ (F21, F22), 0(R4)
-	FLDPQ 32(R5), (F21, F22)
-	WORD $0x6ea0fab1 // fneg v17.4s, v21.4s
-	WORD $0x6ea0fad2 // fneg v18.4s, v22.4s
-	WORD $0x4e20f631 // fmax v17.4s, v17.4s, v0.4s
-	WORD $0x4e20f652 // fmax v18.4s, v18.4s, v0.4s
-	WORD $0x4ea1f631 // fmin v17.4s, v17.4s, v1.4s
-	WORD $0x4ea1f652 // fmin v18.4s, v18.4s, v1.4s
+	VMOV V4.B16, V14.B16
+	VFMLA V3.S4, V11.S4, V13.S4
+	VFMLA V4.S4, V12.S4, V14.S4
+	WORD $0x4e37d5ad // fadd v13.4s, v13.4s, v23.4s
+	WORD $0x4e37d5ce // fadd v14.4s, v14.4s, v23.4s
+	VSHL $23, V9.S4, V9.S4
+	VSHL $23, V10.S4, V10.S4
+	VADD V23.S4, V9.S4, V9.S4
+	VADD V23.S4, V10.S4, V10.S4
+	WORD $0x6e2ddd23 // fmul v3.4s, v9.4s, v13.4s
+	WORD $0x6e2edd44 // fmul v4.4s, v10.4s, v14.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
+	WORD $0x4e37d484 // fadd v4.4s, v4.4s, v23.4s
+	WORD $0x6e23fc00 // fdiv v0.4s, v0.4s, v3.4s
+	WORD $0x6e24fc21 // fdiv v1.4s, v1.4s, v4.4s
+	FSTPQ (F0, F1), 0(R4)
+	FLDPQ 32(R5), (F0, F1)
+	VEOR V2.B16, V0.B16, V3.B16
+	VEOR V2.B16, V1.B16, V4.B16
+	WORD $0x4e23f4a3 // fmax v3.4s, v5.4s, v3.4s
+	WORD $0x4e24f4a4 // fmax v4.4s, v5.4s, v4.4s
+	WORD $0x4ea3f4c3 // fmin v3.4s, v6.4s, v3.4s
+	WORD $0x4ea4f4c4 // fmin v4.4s, v6.4s, v4.4s
+	VMOV V8.B16, V11.B16
+	VMOV V8.B16, V12.B16
+	VFMLA V3.S4, V7.S4, V11.S4
+	VFMLA V4.S4, V7.S4, V12.S4
+	WORD $0x4ea8d56d // fsub v13.4s, v11.4s, v8.4s
+	WORD $0x4ea8d58e // fsub v14.4s, v12.4s, v8.4s
+	VFMLA V15.S4, V13.S4, V3.S4
+	VFMLA V15.S4, V14.S4, V4.S4
+	VFMLA V16.S4, V13.S4, V3.S4
+	VFMLA V16.S4, V14.S4, V4.S4
+	VMOV V18.B16, V9.B16
+	VMOV V18.B16, V10.B16
+	VFMLA V3.S4, V17.S4, V9.S4
+	VFMLA V4.S4, V17.S4, V10.S4
+	VMOV V19.B16, V13.B16
+	VMOV V19.B16, V14.B16
+	VFMLA V3.S4, V9.S4, V13.S4
+	VFMLA V4.S4, V10.S4, V14.S4
+	VMOV V20.B16, V9.B16
+	VMOV V20.B16, V10.B16
+	VFMLA V3.S4, V13.S4, V9.S4
+	VFMLA V4.S4, V14.S4, V10.S4
+	VMOV V21.B16, V13.B16
+	VMOV V21.B16, V14.B16
+	VFMLA V3.S4, V9.S4, V13.S4
+	VFMLA V4.S4, V10.S4, V14.S4
+	VMOV V22.B16, V9.B16
+	VMOV V22.B16, V10.B16
+	VFMLA V3.S4, V13.S4, V9.S4
+	VFMLA V4.S4, V14.S4, V10.S4
+	WORD $0x6e23dd29 // fmul v9.4s, v9.4s, v3.4s
+	WORD $0x6e24dd4a // fmul v10.4s, v10.4s, v4.4s
 	VMOV V3.B16, V13.B16
-	VMOV V3.B16, V14.B16
-	VFMLA V2.S4, V17.S4, V13.S4
-	VFMLA V2.S4, V18.S4, V14.S4
-	WORD $0x4ea3d5af // fsub v15.4s, v13.4s, v3.4s
-	WORD $0x4ea3d5d0 // fsub v16.4s, v14.4s, v3.4s
-	VFMLA V4.S4, V15.S4, V17.S4
-	VFMLA V4.S4, V16.S4, V18.S4
-	VFMLA V5.S4, V15.S4, V17.S4
-	VFMLA V5.S4, V16.S4, V18.S4
-	VMOV V7.B16, V19.B16
-	VMOV V7.B16, V20.B16
-	VFMLA V6.S4, V17.S4, V19.S4
-	VFMLA V6.S4, V18.S4, V20.S4
-	VMOV V8.B16, V15.B16
-	VMOV V8.B16, V16.B16
-	VFMLA V17.S4, V19.S4, V15.S4
-	VFMLA V18.S4, V20.S4, V16.S4
-	VMOV V9.B16, V19.B16
-	VMOV V9.B16, V20.B16
-	VFMLA V17.S4, V15.S4, V19.S4
-	VFMLA V18.S4, V16.S4, V20.S4
-	VMOV V10.B16, V15.B16
-	VMOV V10.B16, V16.B16
-	VFMLA V17.S4, V19.S4, V15.S4
-	VFMLA V18.S4, V20.S4, V16.S4
-	VMOV V11.B16, V19.B16
-	VMOV V11.B16, V20.B16
-	VFMLA V17.S4, V15.S4, V19.S4
-	VFMLA V18.S4, V16.S4, V20.S4
-	WORD $0x6e31de73 // fmul v19.4s, v19.4s, v17.4s
-	WORD $0x6e32de94 // fmul v20.4s, v20.4s, v18.4s
-	VMOV V17.B16, V15.B16
-	VMOV V18.B16, V16.B16
-	VFMLA V17.S4, V19.S4, V15.S4
-	VFMLA V18.S4, V20.S4, V16.S4
-	WORD $0x4e2cd5ef // fadd v15.4s, v15.4s, v12.4s
-	WORD $0x4e2cd610 // fadd v16.4s, v16.4s, v12.4s
-	VSHL $23, V13.S4, V13.S4
-	VSHL $23, V14.S4, V14.S4
-	VADD V12.S4, V13.S4, V13.S4
-	VADD V12.S4, V14.S4, V14.S4
-	WORD $0x6e2dddf1 // fmul v17.4s, v15.4s, v13.4s
-	WORD $0x6e2ede12 // fmul v18.4s, v16.4s, v14.4s
-	WORD $0x4e2cd631 // fadd v17.4s, v17.4s, v12.4s
-	WORD $0x4e2cd652 // fadd v18.4s, v18.4s, v12.4s
-	WORD $0x6e31feb5 // fdiv v21.4s, v21.4s, v17.4s
-	WORD $0x6e32fed6 // fdiv v22.4s, v22.4s, v18.4s
-	FSTPQ (F21, F22), 32(R4)
+	VMOV V4.B16, V14.B16
+	VFMLA V3.S4, V9.S4, V13.S4
+	VFMLA V4.S4, V10.S4, V14.S4
+	WORD $0x4e37d5ad // fadd v13.4s, v13.4s, v23.4s
+	WORD $0x4e37d5ce // fadd v14.4s, v14.4s, v23.4s
+	VSHL $23, V11.S4, V11.S4
+	VSHL $23, V12.S4, V12.S4
+	VADD V23.S4, V11.S4, V11.S4
+	VADD V23.S4, V12.S4, V12.S4
+	WORD $0x6e2ddd63 // fmul v3.4s, v11.4s, v13.4s
+	WORD $0x6e2edd84 // fmul v4.4s, v12.4s, v14.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
+	WORD $0x4e37d484 // fadd v4.4s, v4.4s, v23.4s
+	WORD $0x6e23fc00 // fdiv v0.4s, v0.4s, v3.4s
+	WORD $0x6e24fc21 // fdiv v1.4s, v1.4s, v4.4s
+	FSTPQ (F0, F1), 32(R4)
 	ADD $64, R4
 	ADD $64, R5
 	ADD $64, R6
@@ -5586,32 +5588,34 @@ TEXT siluBackwardNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_x(R0), R2
 	MOVD planeArgs_y(R0), R3
 	MOVD planeArgs_rows(R0), R12
-	MOVD $0xc2ad0000, R26 // -86.5
-	VDUP R26, V0.S4
-	MOVD $0x42b00000, R26 // 88
-	VDUP R26, V1.S4
-	MOVD $0x3fb8aa3b, R26 // 1.442695
+	MOVD $0x80000000, R26 // -0
 	VDUP R26, V2.S4
-	MOVD $0x4b400000, R26 // 1.2582912e+07
-	VDUP R26, V3.S4
-	MOVD $0xbf318000, R26 // -0.6933594
-	VDUP R26, V4.S4
-	MOVD $0x395e8083, R26 // 0.00021219444
+	MOVD $0xc2ad0000, R26 // -86.5
 	VDUP R26, V5.S4
-	MOVD $0x39506967, R26 // 0.00019875691
+	MOVD $0x42b00000, R26 // 88
 	VDUP R26, V6.S4
-	MOVD $0x3ab743ce, R26 // 0.0013981999
+	MOVD $0x3fb8aa3b, R26 // 1.442695
 	VDUP R26, V7.S4
-	MOVD $0x3c088908, R26 // 0.008333452
+	MOVD $0x4b400000, R26 // 1.2582912e+07
 	VDUP R26, V8.S4
+	MOVD $0xbf318000, R26 // -0.6933594
+	VDUP R26, V15.S4
+	MOVD $0x395e8083, R26 // 0.00021219444
+	VDUP R26, V16.S4
+	MOVD $0x39506967, R26 // 0.00019875691
+	VDUP R26, V17.S4
+	MOVD $0x3ab743ce, R26 // 0.0013981999
+	VDUP R26, V18.S4
+	MOVD $0x3c088908, R26 // 0.008333452
+	VDUP R26, V19.S4
 	MOVD $0x3d2aa9c1, R26 // 0.041665796
-	VDUP R26, V9.S4
+	VDUP R26, V20.S4
 	MOVD $0x3e2aaaaa, R26 // 0.16666666
-	VDUP R26, V10.S4
+	VDUP R26, V21.S4
 	MOVD $0x3f000000, R26 // 0.5
-	VDUP R26, V11.S4
+	VDUP R26, V22.S4
 	MOVD $0x3f800000, R26 // 1
-	VDUP R26, V12.S4
+	VDUP R26, V23.S4
 
 row:
 	MOVD planeArgs_cols(R0), R14
@@ -5620,140 +5624,140 @@ row:
 	MOVD R3, R6
 
 main:
-	FLDPQ 0(R5), (F21, F22)
-	WORD $0x6ea0fab1 // fneg v17.4s, v21.4s
-	WORD $0x6ea0fad2 // fneg v18.4s, v22.4s
-	WORD $0x4e20f631 // fmax v17.4s, v17.4s, v0.4s
-	WORD $0x4e20f652 // fmax v18.4s, v18.4s, v0.4s
-	WORD $0x4ea1f631 // fmin v17.4s, v17.4s, v1.4s
-	WORD $0x4ea1f652 // fmin v18.4s, v18.4s, v1.4s
+	FLDPQ 0(R5), (F0, F1)
+	VEOR V2.B16, V0.B16, V3.B16
+	VEOR V2.B16, V1.B16, V4.B16
+	WORD $0x4e23f4a3 // fmax v3.4s, v5.4s, v3.4s
+	WORD $0x4e24f4a4 // fmax v4.4s, v5.4s, v4.4s
+	WORD $0x4ea3f4c3 // fmin v3.4s, v6.4s, v3.4s
+	WORD $0x4ea4f4c4 // fmin v4.4s, v6.4s, v4.4s
+	VMOV V8.B16, V9.B16
+	VMOV V8.B16, V10.B16
+	VFMLA V3.S4, V7.S4, V9.S4
+	VFMLA V4.S4, V7.S4, V10.S4
+	WORD $0x4ea8d52d // fsub v13.4s, v9.4s, v8.4s
+	WORD $0x4ea8d54e // fsub v14.4s, v10.4s, v8.4s
+	VFMLA V15.S4, V13.S4, V3.S4
+	VFMLA V15.S4, V14.S4, V4.S4
+	VFMLA V16.S4, V13.S4, V3.S4
+	VFMLA V16.S4, V14.S4, V4.S4
+	VMOV V18.B16, V11.B16
+	VMOV V18.B16, V12.B16
+	VFMLA V3.S4, V17.S4, V11.S4
+	VFMLA V4.S4, V17.S4, V12.S4
+	VMOV V19.B16, V13.B16
+	VMOV V19.B16, V14.B16
+	VFMLA V3.S4, V11.S4, V13.S4
+	VFMLA V4.S4, V12.S4, V14.S4
+	VMOV V20.B16, V11.B16
+	VMOV V20.B16, V12.B16
+	VFMLA V3.S4, V13.S4, V11.S4
+	VFMLA V4.S4, V14.S4, V12.S4
+	VMOV V21.B16, V13.B16
+	VMOV V21.B16, V14.B16
+	VFMLA V3.S4, V11.S4, V13.S4
+	VFMLA V4.S4, V12.S4, V14.S4
+	VMOV V22.B16, V11.B16
+	VMOV V22.B16, V12.B16
+	VFMLA V3.S4, V13.S4, V11.S4
+	VFMLA V4.S4, V14.S4, V12.S4
+	WORD $0x6e23dd6b // fmul v11.4s, v11.4s, v3.4s
+	WORD $0x6e24dd8c // fmul v12.4s, v12.4s, v4.4s
 	VMOV V3.B16, V13.B16
-	VMOV V3.B16, V14.B16
-	VFMLA V2.S4, V17.S4, V13.S4
-	VFMLA V2.S4, V18.S4, V14.S4
-	WORD $0x4ea3d5af // fsub v15.4s, v13.4s, v3.4s
-	WORD $0x4ea3d5d0 // fsub v16.4s, v14.4s, v3.4s
-	VFMLA V4.S4, V15.S4, V17.S4
-	VFMLA V4.S4, V16.S4, V18.S4
-	VFMLA V5.S4, V15.S4, V17.S4
-	VFMLA V5.S4, V16.S4, V18.S4
-	VMOV V7.B16, V19.B16
-	VMOV V7.B16, V20.B16
-	VFMLA V6.S4, V17.S4, V19.S4
-	VFMLA V6.S4, V18.S4, V20.S4
-	VMOV V8.B16, V15.B16
-	VMOV V8.B16, V16.B16
-	VFMLA V17.S4, V19.S4, V15.S4
-	VFMLA V18.S4, V20.S4, V16.S4
-	VMOV V9.B16, V19.B16
-	VMOV V9.B16, V20.B16
-	VFMLA V17.S4, V15.S4, V19.S4
-	VFMLA V18.S4, V16.S4, V20.S4
-	VMOV V10.B16, V15.B16
-	VMOV V10.B16, V16.B16
-	VFMLA V17.S4, V19.S4, V15.S4
-	VFMLA V18.S4, V20.S4, V16.S4
-	VMOV V11.B16, V19.B16
-	VMOV V11.B16, V20.B16
-	VFMLA V17.S4, V15.S4, V19.S4
-	VFMLA V18.S4, V16.S4, V20.S4
-	WORD $0x6e31de73 // fmul v19.4s, v19.4s, v17.4s
-	WORD $0x6e32de94 // fmul v20.4s, v20.4s, v18.4s
-	VMOV V17.B16, V15.B16
-	VMOV V18.B16, V16.B16
-	VFMLA V17.S4, V19.S4, V15.S4
-	VFMLA V18.S4, V20.S4, V16.S4
-	WORD $0x4e2cd5ef // fadd v15.4s, v15.4s, v12.4s
-	WORD $0x4e2cd610 // fadd v16.4s, v16.4s, v12.4s
-	VSHL $23, V13.S4, V13.S4
-	VSHL $23, V14.S4, V14.S4
-	VADD V12.S4, V13.S4, V13.S4
-	VADD V12.S4, V14.S4, V14.S4
-	WORD $0x6e2dddf1 // fmul v17.4s, v15.4s, v13.4s
-	WORD $0x6e2ede12 // fmul v18.4s, v16.4s, v14.4s
-	WORD $0x4e2cd631 // fadd v17.4s, v17.4s, v12.4s
-	WORD $0x4e2cd652 // fadd v18.4s, v18.4s, v12.4s
-	WORD $0x6e31fd91 // fdiv v17.4s, v12.4s, v17.4s
-	WORD $0x6e32fd92 // fdiv v18.4s, v12.4s, v18.4s
-	WORD $0x4eb1d58d // fsub v13.4s, v12.4s, v17.4s
-	WORD $0x4eb2d58e // fsub v14.4s, v12.4s, v18.4s
-	VMOV V12.B16, V15.B16
-	VMOV V12.B16, V16.B16
-	VFMLA V13.S4, V21.S4, V15.S4
-	VFMLA V14.S4, V22.S4, V16.S4
-	WORD $0x6e2fde35 // fmul v21.4s, v17.4s, v15.4s
-	WORD $0x6e30de56 // fmul v22.4s, v18.4s, v16.4s
-	FLDPQ 0(R6), (F23, F24)
-	WORD $0x6e35def5 // fmul v21.4s, v23.4s, v21.4s
-	WORD $0x6e36df16 // fmul v22.4s, v24.4s, v22.4s
-	FSTPQ (F21, F22), 0(R4)
-	FLDPQ 32(R5), (F21, F22)
-	WORD $0x6ea0fab1 // fneg v17.4s, v21.4s
-	WORD $0x6ea0fad2 // fneg v18.4s, v22.4s
-	WORD $0x4e20f631 // fmax v17.4s, v17.4s, v0.4s
-	WORD $0x4e20f652 // fmax v18.4s, v18.4s, v0.4s
-	WORD $0x4ea1f631 // fmin v17.4s, v17.4s, v1.4s
-	WORD $0x4ea1f652 // fmin v18.4s, v18.4s, v1.4s
+	VMOV V4.B16, V14.B16
+	VFMLA V3.S4, V11.S4, V13.S4
+	VFMLA V4.S4, V12.S4, V14.S4
+	WORD $0x4e37d5ad // fadd v13.4s, v13.4s, v23.4s
+	WORD $0x4e37d5ce // fadd v14.4s, v14.4s, v23.4s
+	VSHL $23, V9.S4, V9.S4
+	VSHL $23, V10.S4, V10.S4
+	VADD V23.S4, V9.S4, V9.S4
+	VADD V23.S4, V10.S4, V10.S4
+	WORD $0x6e2ddd23 // fmul v3.4s, v9.4s, v13.4s
+	WORD $0x6e2edd44 // fmul v4.4s, v10.4s, v14.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
+	WORD $0x4e37d484 // fadd v4.4s, v4.4s, v23.4s
+	WORD $0x6e23fee3 // fdiv v3.4s, v23.4s, v3.4s
+	WORD $0x6e24fee4 // fdiv v4.4s, v23.4s, v4.4s
+	WORD $0x4ea3d6ed // fsub v13.4s, v23.4s, v3.4s
+	WORD $0x4ea4d6ee // fsub v14.4s, v23.4s, v4.4s
+	VMOV V23.B16, V11.B16
+	VMOV V23.B16, V12.B16
+	VFMLA V13.S4, V0.S4, V11.S4
+	VFMLA V14.S4, V1.S4, V12.S4
+	WORD $0x6e23dd6b // fmul v11.4s, v11.4s, v3.4s
+	WORD $0x6e24dd8c // fmul v12.4s, v12.4s, v4.4s
+	FLDPQ 0(R6), (F0, F1)
+	WORD $0x6e20dd6b // fmul v11.4s, v11.4s, v0.4s
+	WORD $0x6e21dd8c // fmul v12.4s, v12.4s, v1.4s
+	FSTPQ (F11, F12), 0(R4)
+	FLDPQ 32(R5), (F11, F12)
+	VEOR V2.B16, V11.B16, V3.B16
+	VEOR V2.B16, V12.B16, V4.B16
+	WORD $0x4e23f4a3 // fmax v3.4s, v5.4s, v3.4s
+	WORD $0x4e24f4a4 // fmax v4.4s, v5.4s, v4.4s
+	WORD $0x4ea3f4c3 // fmin v3.4s, v6.4s, v3.4s
+	WORD $0x4ea4f4c4 // fmin v4.4s, v6.4s, v4.4s
+	VMOV V8.B16, V0.B16
+	VMOV V8.B16, V1.B16
+	VFMLA V3.S4, V7.S4, V0.S4
+	VFMLA V4.S4, V7.S4, V1.S4
+	WORD $0x4ea8d40d // fsub v13.4s, v0.4s, v8.4s
+	WORD $0x4ea8d42e // fsub v14.4s, v1.4s, v8.4s
+	VFMLA V15.S4, V13.S4, V3.S4
+	VFMLA V15.S4, V14.S4, V4.S4
+	VFMLA V16.S4, V13.S4, V3.S4
+	VFMLA V16.S4, V14.S4, V4.S4
+	VMOV V18.B16, V9.B16
+	VMOV V18.B16, V10.B16
+	VFMLA V3.S4, V17.S4, V9.S4
+	VFMLA V4.S4, V17.S4, V10.S4
+	VMOV V19.B16, V13.B16
+	VMOV V19.B16, V14.B16
+	VFMLA V3.S4, V9.S4, V13.S4
+	VFMLA V4.S4, V10.S4, V14.S4
+	VMOV V20.B16, V9.B16
+	VMOV V20.B16, V10.B16
+	VFMLA V3.S4, V13.S4, V9.S4
+	VFMLA V4.S4, V14.S4, V10.S4
+	VMOV V21.B16, V13.B16
+	VMOV V21.B16, V14.B16
+	VFMLA V3.S4, V9.S4, V13.S4
+	VFMLA V4.S4, V10.S4, V14.S4
+	VMOV V22.B16, V9.B16
+	VMOV V22.B16, V10.B16
+	VFMLA V3.S4, V13.S4, V9.S4
+	VFMLA V4.S4, V14.S4, V10.S4
+	WORD $0x6e23dd29 // fmul v9.4s, v9.4s, v3.4s
+	WORD $0x6e24dd4a // fmul v10.4s, v10.4s, v4.4s
 	VMOV V3.B16, V13.B16
-	VMOV V3.B16, V14.B16
-	VFMLA V2.S4, V17.S4, V13.S4
-	VFMLA V2.S4, V18.S4, V14.S4
-	WORD $0x4ea3d5af // fsub v15.4s, v13.4s, v3.4s
-	WORD $0x4ea3d5d0 // fsub v16.4s, v14.4s, v3.4s
-	VFMLA V4.S4, V15.S4, V17.S4
-	VFMLA V4.S4, V16.S4, V18.S4
-	VFMLA V5.S4, V15.S4, V17.S4
-	VFMLA V5.S4, V16.S4, V18.S4
-	VMOV V7.B16, V19.B16
-	VMOV V7.B16, V20.B16
-	VFMLA V6.S4, V17.S4, V19.S4
-	VFMLA V6.S4, V18.S4, V20.S4
-	VMOV V8.B16, V15.B16
-	VMOV V8.B16, V16.B16
-	VFMLA V17.S4, V19.S4, V15.S4
-	VFMLA V18.S4, V20.S4, V16.S4
-	VMOV V9.B16, V19.B16
-	VMOV V9.B16, V20.B16
-	VFMLA V17.S4, V15.S4, V19.S4
-	VFMLA V18.S4, V16.S4, V20.S4
-	VMOV V10.B16, V15.B16
-	VMOV V10.B16, V16.B16
-	VFMLA V17.S4, V19.S4, V15.S4
-	VFMLA V18.S4, V20.S4, V16.S4
-	VMOV V11.B16, V19.B16
-	VMOV V11.B16, V20.B16
-	VFMLA V17.S4, V15.S4, V19.S4
-	VFMLA V18.S4, V16.S4, V20.S4
-	WORD $0x6e31de73 // fmul v19.4s, v19.4s, v17.4s
-	WORD $0x6e32de94 // fmul v20.4s, v20.4s, v18.4s
-	VMOV V17.B16, V15.B16
-	VMOV V18.B16, V16.B16
-	VFMLA V17.S4, V19.S4, V15.S4
-	VFMLA V18.S4, V20.S4, V16.S4
-	WORD $0x4e2cd5ef // fadd v15.4s, v15.4s, v12.4s
-	WORD $0x4e2cd610 // fadd v16.4s, v16.4s, v12.4s
-	VSHL $23, V13.S4, V13.S4
-	VSHL $23, V14.S4, V14.S4
-	VADD V12.S4, V13.S4, V13.S4
-	VADD V12.S4, V14.S4, V14.S4
-	WORD $0x6e2dddf1 // fmul v17.4s, v15.4s, v13.4s
-	WORD $0x6e2ede12 // fmul v18.4s, v16.4s, v14.4s
-	WORD $0x4e2cd631 // fadd v17.4s, v17.4s, v12.4s
-	WORD $0x4e2cd652 // fadd v18.4s, v18.4s, v12.4s
-	WORD $0x6e31fd91 // fdiv v17.4s, v12.4s, v17.4s
-	WORD $0x6e32fd92 // fdiv v18.4s, v12.4s, v18.4s
-	WORD $0x4eb1d58d // fsub v13.4s, v12.4s, v17.4s
-	WORD $0x4eb2d58e // fsub v14.4s, v12.4s, v18.4s
-	VMOV V12.B16, V15.B16
-	VMOV V12.B16, V16.B16
-	VFMLA V13.S4, V21.S4, V15.S4
-	VFMLA V14.S4, V22.S4, V16.S4
-	WORD $0x6e2fde35 // fmul v21.4s, v17.4s, v15.4s
-	WORD $0x6e30de56 // fmul v22.4s, v18.4s, v16.4s
-	FLDPQ 32(R6), (F23, F24)
-	WORD $0x6e35def5 // fmul v21.4s, v23.4s, v21.4s
-	WORD $0x6e36df16 // fmul v22.4s, v24.4s, v22.4s
-	FSTPQ (F21, F22), 32(R4)
+	VMOV V4.B16, V14.B16
+	VFMLA V3.S4, V9.S4, V13.S4
+	VFMLA V4.S4, V10.S4, V14.S4
+	WORD $0x4e37d5ad // fadd v13.4s, v13.4s, v23.4s
+	WORD $0x4e37d5ce // fadd v14.4s, v14.4s, v23.4s
+	VSHL $23, V0.S4, V0.S4
+	VSHL $23, V1.S4, V1.S4
+	VADD V23.S4, V0.S4, V0.S4
+	VADD V23.S4, V1.S4, V1.S4
+	WORD $0x6e2ddc03 // fmul v3.4s, v0.4s, v13.4s
+	WORD $0x6e2edc24 // fmul v4.4s, v1.4s, v14.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
+	WORD $0x4e37d484 // fadd v4.4s, v4.4s, v23.4s
+	WORD $0x6e23fee3 // fdiv v3.4s, v23.4s, v3.4s
+	WORD $0x6e24fee4 // fdiv v4.4s, v23.4s, v4.4s
+	WORD $0x4ea3d6ed // fsub v13.4s, v23.4s, v3.4s
+	WORD $0x4ea4d6ee // fsub v14.4s, v23.4s, v4.4s
+	VMOV V23.B16, V9.B16
+	VMOV V23.B16, V10.B16
+	VFMLA V13.S4, V11.S4, V9.S4
+	VFMLA V14.S4, V12.S4, V10.S4
+	WORD $0x6e23dd29 // fmul v9.4s, v9.4s, v3.4s
+	WORD $0x6e24dd4a // fmul v10.4s, v10.4s, v4.4s
+	FLDPQ 32(R6), (F11, F12)
+	WORD $0x6e2bdd29 // fmul v9.4s, v9.4s, v11.4s
+	WORD $0x6e2cdd4a // fmul v10.4s, v10.4s, v12.4s
+	FSTPQ (F9, F10), 32(R4)
 	ADD $64, R4
 	ADD $64, R5
 	ADD $64, R6
@@ -5778,32 +5782,34 @@ TEXT siluBackwardAddNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_x(R0), R2
 	MOVD planeArgs_y(R0), R3
 	MOVD planeArgs_rows(R0), R12
-	MOVD $0xc2ad0000, R26 // -86.5
-	VDUP R26, V0.S4
-	MOVD $0x42b00000, R26 // 88
-	VDUP R26, V1.S4
-	MOVD $0x3fb8aa3b, R26 // 1.442695
+	MOVD $0x80000000, R26 // -0
 	VDUP R26, V2.S4
-	MOVD $0x4b400000, R26 // 1.2582912e+07
-	VDUP R26, V3.S4
-	MOVD $0xbf318000, R26 // -0.6933594
-	VDUP R26, V4.S4
-	MOVD $0x395e8083, R26 // 0.00021219444
+	MOVD $0xc2ad0000, R26 // -86.5
 	VDUP R26, V5.S4
-	MOVD $0x39506967, R26 // 0.00019875691
+	MOVD $0x42b00000, R26 // 88
 	VDUP R26, V6.S4
-	MOVD $0x3ab743ce, R26 // 0.0013981999
+	MOVD $0x3fb8aa3b, R26 // 1.442695
 	VDUP R26, V7.S4
-	MOVD $0x3c088908, R26 // 0.008333452
+	MOVD $0x4b400000, R26 // 1.2582912e+07
 	VDUP R26, V8.S4
+	MOVD $0xbf318000, R26 // -0.6933594
+	VDUP R26, V15.S4
+	MOVD $0x395e8083, R26 // 0.00021219444
+	VDUP R26, V16.S4
+	MOVD $0x39506967, R26 // 0.00019875691
+	VDUP R26, V17.S4
+	MOVD $0x3ab743ce, R26 // 0.0013981999
+	VDUP R26, V18.S4
+	MOVD $0x3c088908, R26 // 0.008333452
+	VDUP R26, V19.S4
 	MOVD $0x3d2aa9c1, R26 // 0.041665796
-	VDUP R26, V9.S4
+	VDUP R26, V20.S4
 	MOVD $0x3e2aaaaa, R26 // 0.16666666
-	VDUP R26, V10.S4
+	VDUP R26, V21.S4
 	MOVD $0x3f000000, R26 // 0.5
-	VDUP R26, V11.S4
+	VDUP R26, V22.S4
 	MOVD $0x3f800000, R26 // 1
-	VDUP R26, V12.S4
+	VDUP R26, V23.S4
 
 row:
 	MOVD planeArgs_cols(R0), R14
@@ -5812,146 +5818,146 @@ row:
 	MOVD R3, R6
 
 main:
-	FLDPQ 0(R5), (F21, F22)
-	WORD $0x6ea0fab1 // fneg v17.4s, v21.4s
-	WORD $0x6ea0fad2 // fneg v18.4s, v22.4s
-	WORD $0x4e20f631 // fmax v17.4s, v17.4s, v0.4s
-	WORD $0x4e20f652 // fmax v18.4s, v18.4s, v0.4s
-	WORD $0x4ea1f631 // fmin v17.4s, v17.4s, v1.4s
-	WORD $0x4ea1f652 // fmin v18.4s, v18.4s, v1.4s
+	FLDPQ 0(R5), (F0, F1)
+	VEOR V2.B16, V0.B16, V3.B16
+	VEOR V2.B16, V1.B16, V4.B16
+	WORD $0x4e23f4a3 // fmax v3.4s, v5.4s, v3.4s
+	WORD $0x4e24f4a4 // fmax v4.4s, v5.4s, v4.4s
+	WORD $0x4ea3f4c3 // fmin v3.4s, v6.4s, v3.4s
+	WORD $0x4ea4f4c4 // fmin v4.4s, v6.4s, v4.4s
+	VMOV V8.B16, V9.B16
+	VMOV V8.B16, V10.B16
+	VFMLA V3.S4, V7.S4, V9.S4
+	VFMLA V4.S4, V7.S4, V10.S4
+	WORD $0x4ea8d52d // fsub v13.4s, v9.4s, v8.4s
+	WORD $0x4ea8d54e // fsub v14.4s, v10.4s, v8.4s
+	VFMLA V15.S4, V13.S4, V3.S4
+	VFMLA V15.S4, V14.S4, V4.S4
+	VFMLA V16.S4, V13.S4, V3.S4
+	VFMLA V16.S4, V14.S4, V4.S4
+	VMOV V18.B16, V11.B16
+	VMOV V18.B16, V12.B16
+	VFMLA V3.S4, V17.S4, V11.S4
+	VFMLA V4.S4, V17.S4, V12.S4
+	VMOV V19.B16, V13.B16
+	VMOV V19.B16, V14.B16
+	VFMLA V3.S4, V11.S4, V13.S4
+	VFMLA V4.S4, V12.S4, V14.S4
+	VMOV V20.B16, V11.B16
+	VMOV V20.B16, V12.B16
+	VFMLA V3.S4, V13.S4, V11.S4
+	VFMLA V4.S4, V14.S4, V12.S4
+	VMOV V21.B16, V13.B16
+	VMOV V21.B16, V14.B16
+	VFMLA V3.S4, V11.S4, V13.S4
+	VFMLA V4.S4, V12.S4, V14.S4
+	VMOV V22.B16, V11.B16
+	VMOV V22.B16, V12.B16
+	VFMLA V3.S4, V13.S4, V11.S4
+	VFMLA V4.S4, V14.S4, V12.S4
+	WORD $0x6e23dd6b // fmul v11.4s, v11.4s, v3.4s
+	WORD $0x6e24dd8c // fmul v12.4s, v12.4s, v4.4s
 	VMOV V3.B16, V13.B16
-	VMOV V3.B16, V14.B16
-	VFMLA V2.S4, V17.S4, V13.S4
-	VFMLA V2.S4, V18.S4, V14.S4
-	WORD $0x4ea3d5af // fsub v15.4s, v13.4s, v3.4s
-	WORD $0x4ea3d5d0 // fsub v16.4s, v14.4s, v3.4s
-	VFMLA V4.S4, V15.S4, V17.S4
-	VFMLA V4.S4, V16.S4, V18.S4
-	VFMLA V5.S4, V15.S4, V17.S4
-	VFMLA V5.S4, V16.S4, V18.S4
-	VMOV V7.B16, V19.B16
-	VMOV V7.B16, V20.B16
-	VFMLA V6.S4, V17.S4, V19.S4
-	VFMLA V6.S4, V18.S4, V20.S4
-	VMOV V8.B16, V15.B16
-	VMOV V8.B16, V16.B16
-	VFMLA V17.S4, V19.S4, V15.S4
-	VFMLA V18.S4, V20.S4, V16.S4
-	VMOV V9.B16, V19.B16
-	VMOV V9.B16, V20.B16
-	VFMLA V17.S4, V15.S4, V19.S4
-	VFMLA V18.S4, V16.S4, V20.S4
-	VMOV V10.B16, V15.B16
-	VMOV V10.B16, V16.B16
-	VFMLA V17.S4, V19.S4, V15.S4
-	VFMLA V18.S4, V20.S4, V16.S4
-	VMOV V11.B16, V19.B16
-	VMOV V11.B16, V20.B16
-	VFMLA V17.S4, V15.S4, V19.S4
-	VFMLA V18.S4, V16.S4, V20.S4
-	WORD $0x6e31de73 // fmul v19.4s, v19.4s, v17.4s
-	WORD $0x6e32de94 // fmul v20.4s, v20.4s, v18.4s
-	VMOV V17.B16, V15.B16
-	VMOV V18.B16, V16.B16
-	VFMLA V17.S4, V19.S4, V15.S4
-	VFMLA V18.S4, V20.S4, V16.S4
-	WORD $0x4e2cd5ef // fadd v15.4s, v15.4s, v12.4s
-	WORD $0x4e2cd610 // fadd v16.4s, v16.4s, v12.4s
-	VSHL $23, V13.S4, V13.S4
-	VSHL $23, V14.S4, V14.S4
-	VADD V12.S4, V13.S4, V13.S4
-	VADD V12.S4, V14.S4, V14.S4
-	WORD $0x6e2dddf1 // fmul v17.4s, v15.4s, v13.4s
-	WORD $0x6e2ede12 // fmul v18.4s, v16.4s, v14.4s
-	WORD $0x4e2cd631 // fadd v17.4s, v17.4s, v12.4s
-	WORD $0x4e2cd652 // fadd v18.4s, v18.4s, v12.4s
-	WORD $0x6e31fd91 // fdiv v17.4s, v12.4s, v17.4s
-	WORD $0x6e32fd92 // fdiv v18.4s, v12.4s, v18.4s
-	WORD $0x4eb1d58d // fsub v13.4s, v12.4s, v17.4s
-	WORD $0x4eb2d58e // fsub v14.4s, v12.4s, v18.4s
-	VMOV V12.B16, V15.B16
-	VMOV V12.B16, V16.B16
-	VFMLA V13.S4, V21.S4, V15.S4
-	VFMLA V14.S4, V22.S4, V16.S4
-	WORD $0x6e2fde35 // fmul v21.4s, v17.4s, v15.4s
-	WORD $0x6e30de56 // fmul v22.4s, v18.4s, v16.4s
-	FLDPQ 0(R6), (F23, F24)
-	WORD $0x6e35def5 // fmul v21.4s, v23.4s, v21.4s
-	WORD $0x6e36df16 // fmul v22.4s, v24.4s, v22.4s
-	FLDPQ 0(R4), (F23, F24)
-	WORD $0x4e35d6f5 // fadd v21.4s, v23.4s, v21.4s
-	WORD $0x4e36d716 // fadd v22.4s, v24.4s, v22.4s
-	FSTPQ (F21, F22), 0(R4)
-	FLDPQ 32(R5), (F21, F22)
-	WORD $0x6ea0fab1 // fneg v17.4s, v21.4s
-	WORD $0x6ea0fad2 // fneg v18.4s, v22.4s
-	WORD $0x4e20f631 // fmax v17.4s, v17.4s, v0.4s
-	WORD $0x4e20f652 // fmax v18.4s, v18.4s, v0.4s
-	WORD $0x4ea1f631 // fmin v17.4s, v17.4s, v1.4s
-	WORD $0x4ea1f652 // fmin v18.4s, v18.4s, v1.4s
+	VMOV V4.B16, V14.B16
+	VFMLA V3.S4, V11.S4, V13.S4
+	VFMLA V4.S4, V12.S4, V14.S4
+	WORD $0x4e37d5ad // fadd v13.4s, v13.4s, v23.4s
+	WORD $0x4e37d5ce // fadd v14.4s, v14.4s, v23.4s
+	VSHL $23, V9.S4, V9.S4
+	VSHL $23, V10.S4, V10.S4
+	VADD V23.S4, V9.S4, V9.S4
+	VADD V23.S4, V10.S4, V10.S4
+	WORD $0x6e2ddd23 // fmul v3.4s, v9.4s, v13.4s
+	WORD $0x6e2edd44 // fmul v4.4s, v10.4s, v14.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
+	WORD $0x4e37d484 // fadd v4.4s, v4.4s, v23.4s
+	WORD $0x6e23fee3 // fdiv v3.4s, v23.4s, v3.4s
+	WORD $0x6e24fee4 // fdiv v4.4s, v23.4s, v4.4s
+	WORD $0x4ea3d6ed // fsub v13.4s, v23.4s, v3.4s
+	WORD $0x4ea4d6ee // fsub v14.4s, v23.4s, v4.4s
+	VMOV V23.B16, V11.B16
+	VMOV V23.B16, V12.B16
+	VFMLA V13.S4, V0.S4, V11.S4
+	VFMLA V14.S4, V1.S4, V12.S4
+	WORD $0x6e23dd6b // fmul v11.4s, v11.4s, v3.4s
+	WORD $0x6e24dd8c // fmul v12.4s, v12.4s, v4.4s
+	FLDPQ 0(R6), (F0, F1)
+	WORD $0x6e20dd6b // fmul v11.4s, v11.4s, v0.4s
+	WORD $0x6e21dd8c // fmul v12.4s, v12.4s, v1.4s
+	FLDPQ 0(R4), (F0, F1)
+	WORD $0x4e20d56b // fadd v11.4s, v11.4s, v0.4s
+	WORD $0x4e21d58c // fadd v12.4s, v12.4s, v1.4s
+	FSTPQ (F11, F12), 0(R4)
+	FLDPQ 32(R5), (F11, F12)
+	VEOR V2.B16, V11.B16, V3.B16
+	VEOR V2.B16, V12.B16, V4.B16
+	WORD $0x4e23f4a3 // fmax v3.4s, v5.4s, v3.4s
+	WORD $0x4e24f4a4 // fmax v4.4s, v5.4s, v4.4s
+	WORD $0x4ea3f4c3 // fmin v3.4s, v6.4s, v3.4s
+	WORD $0x4ea4f4c4 // fmin v4.4s, v6.4s, v4.4s
+	VMOV V8.B16, V0.B16
+	VMOV V8.B16, V1.B16
+	VFMLA V3.S4, V7.S4, V0.S4
+	VFMLA V4.S4, V7.S4, V1.S4
+	WORD $0x4ea8d40d // fsub v13.4s, v0.4s, v8.4s
+	WORD $0x4ea8d42e // fsub v14.4s, v1.4s, v8.4s
+	VFMLA V15.S4, V13.S4, V3.S4
+	VFMLA V15.S4, V14.S4, V4.S4
+	VFMLA V16.S4, V13.S4, V3.S4
+	VFMLA V16.S4, V14.S4, V4.S4
+	VMOV V18.B16, V9.B16
+	VMOV V18.B16, V10.B16
+	VFMLA V3.S4, V17.S4, V9.S4
+	VFMLA V4.S4, V17.S4, V10.S4
+	VMOV V19.B16, V13.B16
+	VMOV V19.B16, V14.B16
+	VFMLA V3.S4, V9.S4, V13.S4
+	VFMLA V4.S4, V10.S4, V14.S4
+	VMOV V20.B16, V9.B16
+	VMOV V20.B16, V10.B16
+	VFMLA V3.S4, V13.S4, V9.S4
+	VFMLA V4.S4, V14.S4, V10.S4
+	VMOV V21.B16, V13.B16
+	VMOV V21.B16, V14.B16
+	VFMLA V3.S4, V9.S4, V13.S4
+	VFMLA V4.S4, V10.S4, V14.S4
+	VMOV V22.B16, V9.B16
+	VMOV V22.B16, V10.B16
+	VFMLA V3.S4, V13.S4, V9.S4
+	VFMLA V4.S4, V14.S4, V10.S4
+	WORD $0x6e23dd29 // fmul v9.4s, v9.4s, v3.4s
+	WORD $0x6e24dd4a // fmul v10.4s, v10.4s, v4.4s
 	VMOV V3.B16, V13.B16
-	VMOV V3.B16, V14.B16
-	VFMLA V2.S4, V17.S4, V13.S4
-	VFMLA V2.S4, V18.S4, V14.S4
-	WORD $0x4ea3d5af // fsub v15.4s, v13.4s, v3.4s
-	WORD $0x4ea3d5d0 // fsub v16.4s, v14.4s, v3.4s
-	VFMLA V4.S4, V15.S4, V17.S4
-	VFMLA V4.S4, V16.S4, V18.S4
-	VFMLA V5.S4, V15.S4, V17.S4
-	VFMLA V5.S4, V16.S4, V18.S4
-	VMOV V7.B16, V19.B16
-	VMOV V7.B16, V20.B16
-	VFMLA V6.S4, V17.S4, V19.S4
-	VFMLA V6.S4, V18.S4, V20.S4
-	VMOV V8.B16, V15.B16
-	VMOV V8.B16, V16.B16
-	VFMLA V17.S4, V19.S4, V15.S4
-	VFMLA V18.S4, V20.S4, V16.S4
-	VMOV V9.B16, V19.B16
-	VMOV V9.B16, V20.B16
-	VFMLA V17.S4, V15.S4, V19.S4
-	VFMLA V18.S4, V16.S4, V20.S4
-	VMOV V10.B16, V15.B16
-	VMOV V10.B16, V16.B16
-	VFMLA V17.S4, V19.S4, V15.S4
-	VFMLA V18.S4, V20.S4, V16.S4
-	VMOV V11.B16, V19.B16
-	VMOV V11.B16, V20.B16
-	VFMLA V17.S4, V15.S4, V19.S4
-	VFMLA V18.S4, V16.S4, V20.S4
-	WORD $0x6e31de73 // fmul v19.4s, v19.4s, v17.4s
-	WORD $0x6e32de94 // fmul v20.4s, v20.4s, v18.4s
-	VMOV V17.B16, V15.B16
-	VMOV V18.B16, V16.B16
-	VFMLA V17.S4, V19.S4, V15.S4
-	VFMLA V18.S4, V20.S4, V16.S4
-	WORD $0x4e2cd5ef // fadd v15.4s, v15.4s, v12.4s
-	WORD $0x4e2cd610 // fadd v16.4s, v16.4s, v12.4s
-	VSHL $23, V13.S4, V13.S4
-	VSHL $23, V14.S4, V14.S4
-	VADD V12.S4, V13.S4, V13.S4
-	VADD V12.S4, V14.S4, V14.S4
-	WORD $0x6e2dddf1 // fmul v17.4s, v15.4s, v13.4s
-	WORD $0x6e2ede12 // fmul v18.4s, v16.4s, v14.4s
-	WORD $0x4e2cd631 // fadd v17.4s, v17.4s, v12.4s
-	WORD $0x4e2cd652 // fadd v18.4s, v18.4s, v12.4s
-	WORD $0x6e31fd91 // fdiv v17.4s, v12.4s, v17.4s
-	WORD $0x6e32fd92 // fdiv v18.4s, v12.4s, v18.4s
-	WORD $0x4eb1d58d // fsub v13.4s, v12.4s, v17.4s
-	WORD $0x4eb2d58e // fsub v14.4s, v12.4s, v18.4s
-	VMOV V12.B16, V15.B16
-	VMOV V12.B16, V16.B16
-	VFMLA V13.S4, V21.S4, V15.S4
-	VFMLA V14.S4, V22.S4, V16.S4
-	WORD $0x6e2fde35 // fmul v21.4s, v17.4s, v15.4s
-	WORD $0x6e30de56 // fmul v22.4s, v18.4s, v16.4s
-	FLDPQ 32(R6), (F23, F24)
-	WORD $0x6e35def5 // fmul v21.4s, v23.4s, v21.4s
-	WORD $0x6e36df16 // fmul v22.4s, v24.4s, v22.4s
-	FLDPQ 32(R4), (F23, F24)
-	WORD $0x4e35d6f5 // fadd v21.4s, v23.4s, v21.4s
-	WORD $0x4e36d716 // fadd v22.4s, v24.4s, v22.4s
-	FSTPQ (F21, F22), 32(R4)
+	VMOV V4.B16, V14.B16
+	VFMLA V3.S4, V9.S4, V13.S4
+	VFMLA V4.S4, V10.S4, V14.S4
+	WORD $0x4e37d5ad // fadd v13.4s, v13.4s, v23.4s
+	WORD $0x4e37d5ce // fadd v14.4s, v14.4s, v23.4s
+	VSHL $23, V0.S4, V0.S4
+	VSHL $23, V1.S4, V1.S4
+	VADD V23.S4, V0.S4, V0.S4
+	VADD V23.S4, V1.S4, V1.S4
+	WORD $0x6e2ddc03 // fmul v3.4s, v0.4s, v13.4s
+	WORD $0x6e2edc24 // fmul v4.4s, v1.4s, v14.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
+	WORD $0x4e37d484 // fadd v4.4s, v4.4s, v23.4s
+	WORD $0x6e23fee3 // fdiv v3.4s, v23.4s, v3.4s
+	WORD $0x6e24fee4 // fdiv v4.4s, v23.4s, v4.4s
+	WORD $0x4ea3d6ed // fsub v13.4s, v23.4s, v3.4s
+	WORD $0x4ea4d6ee // fsub v14.4s, v23.4s, v4.4s
+	VMOV V23.B16, V9.B16
+	VMOV V23.B16, V10.B16
+	VFMLA V13.S4, V11.S4, V9.S4
+	VFMLA V14.S4, V12.S4, V10.S4
+	WORD $0x6e23dd29 // fmul v9.4s, v9.4s, v3.4s
+	WORD $0x6e24dd4a // fmul v10.4s, v10.4s, v4.4s
+	FLDPQ 32(R6), (F11, F12)
+	WORD $0x6e2bdd29 // fmul v9.4s, v9.4s, v11.4s
+	WORD $0x6e2cdd4a // fmul v10.4s, v10.4s, v12.4s
+	FLDPQ 32(R4), (F11, F12)
+	WORD $0x4e2bd529 // fadd v9.4s, v9.4s, v11.4s
+	WORD $0x4e2cd54a // fadd v10.4s, v10.4s, v12.4s
+	FSTPQ (F9, F10), 32(R4)
 	ADD $64, R4
 	ADD $64, R5
 	ADD $64, R6
@@ -5982,27 +5988,26 @@ pass:
 	MOVD planeArgs_y(R0), R3
 	ADD R15, R3
 	MOVD planeArgs_rows(R0), R12
+	FLDPQ 64(R13), (F2, F3)
+	FLDPQ 128(R13), (F4, F5)
 	MOVD $0xc2c80000, R26 // -100
-	VDUP R26, V0.S4
-	MOVD $0x4b40007f, R26 // 1.2583039e+07
-	VDUP R26, V1.S4
-	MOVD $0xbafad4f8, R26 // -0.0019136956
-	VDUP R26, V2.S4
-	MOVD $0xbc649b4f, R26 // -0.013953044
-	VDUP R26, V3.S4
-	MOVD $0xbda40111, R26 // -0.08008016
-	VDUP R26, V4.S4
-	MOVD $0xbeb17152, R26 // -0.3465677
-	VDUP R26, V5.S4
-	MOVD $0xbf7ffffb, R26 // -0.9999997
-	VDUP R26, V6.S4
-	MOVD $0xbfb8aa3b, R26 // -1.442695
-	VDUP R26, V7.S4
+	VDUP R26, V8.S4
 	MOVD $0x42c80000, R26 // 100
-	VDUP R26, V14.S4
-	FLDPQ 0(R13), (F15, F16)
-	FLDPQ 64(R13), (F17, F18)
-	FLDPQ 128(R13), (F19, F20)
+	VDUP R26, V11.S4
+	MOVD $0x4b40007f, R26 // 1.2583039e+07
+	VDUP R26, V12.S4
+	MOVD $0xbafad4f8, R26 // -0.0019136956
+	VDUP R26, V17.S4
+	MOVD $0xbc649b4f, R26 // -0.013953044
+	VDUP R26, V18.S4
+	MOVD $0xbda40111, R26 // -0.08008016
+	VDUP R26, V19.S4
+	MOVD $0xbeb17152, R26 // -0.3465677
+	VDUP R26, V20.S4
+	MOVD $0xbf7ffffb, R26 // -0.9999997
+	VDUP R26, V21.S4
+	MOVD $0xbfb8aa3b, R26 // -1.442695
+	VDUP R26, V22.S4
 
 row:
 	MOVD planeArgs_cols(R0), R14
@@ -6011,50 +6016,50 @@ row:
 	MOVD R3, R6
 
 main:
-	FLDPQ 0(R5), (F23, F24)
-	VMOV V19.B16, V21.B16
-	VMOV V20.B16, V22.B16
-	VFMLA V17.S4, V23.S4, V21.S4
-	VFMLA V18.S4, V24.S4, V22.S4
-	WORD $0x4eaef6b7 // fmin v23.4s, v21.4s, v14.4s
-	WORD $0x4eaef6d8 // fmin v24.4s, v22.4s, v14.4s
-	WORD $0x4e20f6f7 // fmax v23.4s, v23.4s, v0.4s
-	WORD $0x4e20f718 // fmax v24.4s, v24.4s, v0.4s
-	WORD $0x4e21d6ea // fadd v10.4s, v23.4s, v1.4s
-	WORD $0x4e21d70b // fadd v11.4s, v24.4s, v1.4s
-	WORD $0x4ea1d548 // fsub v8.4s, v10.4s, v1.4s
-	WORD $0x4ea1d569 // fsub v9.4s, v11.4s, v1.4s
-	WORD $0x4ea8d6f7 // fsub v23.4s, v23.4s, v8.4s
-	WORD $0x4ea9d718 // fsub v24.4s, v24.4s, v9.4s
-	VSHL $23, V10.S4, V10.S4
-	VSHL $23, V11.S4, V11.S4
-	VMOV V3.B16, V8.B16
-	VMOV V3.B16, V9.B16
-	VFMLA V23.S4, V2.S4, V8.S4
-	VFMLA V24.S4, V2.S4, V9.S4
-	VMOV V4.B16, V12.B16
-	VMOV V4.B16, V13.B16
-	VFMLA V23.S4, V8.S4, V12.S4
-	VFMLA V24.S4, V9.S4, V13.S4
-	VMOV V5.B16, V8.B16
-	VMOV V5.B16, V9.B16
-	VFMLA V23.S4, V12.S4, V8.S4
-	VFMLA V24.S4, V13.S4, V9.S4
-	VMOV V6.B16, V12.B16
-	VMOV V6.B16, V13.B16
-	VFMLA V23.S4, V8.S4, V12.S4
-	VFMLA V24.S4, V9.S4, V13.S4
-	VMOV V7.B16, V8.B16
-	VMOV V7.B16, V9.B16
-	VFMLA V23.S4, V12.S4, V8.S4
-	VFMLA V24.S4, V13.S4, V9.S4
-	VMOV V7.B16, V23.B16
-	VMOV V7.B16, V24.B16
-	VFMLA V10.S4, V8.S4, V23.S4
-	VFMLA V11.S4, V9.S4, V24.S4
-	WORD $0x6e37feb5 // fdiv v21.4s, v21.4s, v23.4s
-	WORD $0x6e38fed6 // fdiv v22.4s, v22.4s, v24.4s
-	FSTPQ (F21, F22), 0(R4)
+	FLDPQ 0(R5), (F0, F1)
+	VMOV V4.B16, V6.B16
+	VMOV V5.B16, V7.B16
+	VFMLA V2.S4, V0.S4, V6.S4
+	VFMLA V3.S4, V1.S4, V7.S4
+	WORD $0x4e28f4c9 // fmax v9.4s, v6.4s, v8.4s
+	WORD $0x4e28f4ea // fmax v10.4s, v7.4s, v8.4s
+	WORD $0x4eabf529 // fmin v9.4s, v9.4s, v11.4s
+	WORD $0x4eabf54a // fmin v10.4s, v10.4s, v11.4s
+	WORD $0x4e2cd52d // fadd v13.4s, v9.4s, v12.4s
+	WORD $0x4e2cd54e // fadd v14.4s, v10.4s, v12.4s
+	WORD $0x4eacd5af // fsub v15.4s, v13.4s, v12.4s
+	WORD $0x4eacd5d0 // fsub v16.4s, v14.4s, v12.4s
+	WORD $0x4eafd529 // fsub v9.4s, v9.4s, v15.4s
+	WORD $0x4eb0d54a // fsub v10.4s, v10.4s, v16.4s
+	VSHL $23, V13.S4, V13.S4
+	VSHL $23, V14.S4, V14.S4
+	VMOV V18.B16, V0.B16
+	VMOV V18.B16, V1.B16
+	VFMLA V9.S4, V17.S4, V0.S4
+	VFMLA V10.S4, V17.S4, V1.S4
+	VMOV V19.B16, V15.B16
+	VMOV V19.B16, V16.B16
+	VFMLA V9.S4, V0.S4, V15.S4
+	VFMLA V10.S4, V1.S4, V16.S4
+	VMOV V20.B16, V0.B16
+	VMOV V20.B16, V1.B16
+	VFMLA V9.S4, V15.S4, V0.S4
+	VFMLA V10.S4, V16.S4, V1.S4
+	VMOV V21.B16, V15.B16
+	VMOV V21.B16, V16.B16
+	VFMLA V9.S4, V0.S4, V15.S4
+	VFMLA V10.S4, V1.S4, V16.S4
+	VMOV V22.B16, V0.B16
+	VMOV V22.B16, V1.B16
+	VFMLA V9.S4, V15.S4, V0.S4
+	VFMLA V10.S4, V16.S4, V1.S4
+	VMOV V22.B16, V15.B16
+	VMOV V22.B16, V16.B16
+	VFMLA V13.S4, V0.S4, V15.S4
+	VFMLA V14.S4, V1.S4, V16.S4
+	WORD $0x6e2ffcc6 // fdiv v6.4s, v6.4s, v15.4s
+	WORD $0x6e30fce7 // fdiv v7.4s, v7.4s, v16.4s
+	FSTPQ (F6, F7), 0(R4)
 	ADD $64, R4
 	ADD $64, R5
 	ADD $64, R6
@@ -6089,31 +6094,31 @@ pass:
 	MOVD planeArgs_y(R0), R3
 	ADD R15, R3
 	MOVD planeArgs_rows(R0), R12
+	FLDPQ 64(R13), (F2, F3)
+	FLDPQ 128(R13), (F4, F5)
 	MOVD $0xc2c80000, R26 // -100
-	VDUP R26, V0.S4
-	MOVD $0x4b40007f, R26 // 1.2583039e+07
-	VDUP R26, V1.S4
-	MOVD $0xbafad4f8, R26 // -0.0019136956
-	VDUP R26, V2.S4
-	MOVD $0xbc649b4f, R26 // -0.013953044
-	VDUP R26, V3.S4
-	MOVD $0xbda40111, R26 // -0.08008016
-	VDUP R26, V4.S4
-	MOVD $0xbeb17152, R26 // -0.3465677
-	VDUP R26, V5.S4
-	MOVD $0xbf7ffffb, R26 // -0.9999997
-	VDUP R26, V6.S4
-	MOVD $0xbfb8aa3b, R26 // -1.442695
-	VDUP R26, V7.S4
+	VDUP R26, V8.S4
 	MOVD $0x42c80000, R26 // 100
-	VDUP R26, V14.S4
+	VDUP R26, V11.S4
+	MOVD $0x4b40007f, R26 // 1.2583039e+07
+	VDUP R26, V12.S4
+	MOVD $0xbafad4f8, R26 // -0.0019136956
+	VDUP R26, V17.S4
+	MOVD $0xbc649b4f, R26 // -0.013953044
+	VDUP R26, V18.S4
+	MOVD $0xbda40111, R26 // -0.08008016
+	VDUP R26, V19.S4
+	MOVD $0xbeb17152, R26 // -0.3465677
+	VDUP R26, V20.S4
+	MOVD $0xbf7ffffb, R26 // -0.9999997
+	VDUP R26, V21.S4
+	MOVD $0xbfb8aa3b, R26 // -1.442695
+	VDUP R26, V22.S4
 	MOVD $0xbf317218, R26 // -0.6931472
-	VDUP R26, V15.S4
-	FLDPQ 0(R13), (F16, F17)
-	FLDPQ 64(R13), (F18, F19)
-	FLDPQ 128(R13), (F20, F21)
-	FLDPQ 256(R13), (F22, F23)
-	FLDPQ 320(R13), (F24, F25)
+	VDUP R26, V23.S4
+	FLDPQ 0(R13), (F24, F25)
+	FLDPQ 256(R13), (F26, F27)
+	FLDPQ 320(R13), (F28, F29)
 
 row:
 	MOVD planeArgs_cols(R0), R14
@@ -6122,70 +6127,70 @@ row:
 	MOVD R3, R6
 
 main:
-	FLDPQ 0(R5), (F28, F29)
-	VMOV V20.B16, V26.B16
-	VMOV V21.B16, V27.B16
-	VFMLA V18.S4, V28.S4, V26.S4
-	VFMLA V19.S4, V29.S4, V27.S4
-	WORD $0x4eaef75c // fmin v28.4s, v26.4s, v14.4s
-	WORD $0x4eaef77d // fmin v29.4s, v27.4s, v14.4s
-	WORD $0x4e20f79c // fmax v28.4s, v28.4s, v0.4s
-	WORD $0x4e20f7bd // fmax v29.4s, v29.4s, v0.4s
-	WORD $0x4e21d78a // fadd v10.4s, v28.4s, v1.4s
-	WORD $0x4e21d7ab // fadd v11.4s, v29.4s, v1.4s
-	WORD $0x4ea1d548 // fsub v8.4s, v10.4s, v1.4s
-	WORD $0x4ea1d569 // fsub v9.4s, v11.4s, v1.4s
-	WORD $0x4ea8d79c // fsub v28.4s, v28.4s, v8.4s
-	WORD $0x4ea9d7bd // fsub v29.4s, v29.4s, v9.4s
-	VSHL $23, V10.S4, V10.S4
-	VSHL $23, V11.S4, V11.S4
-	VMOV V3.B16, V8.B16
-	VMOV V3.B16, V9.B16
-	VFMLA V28.S4, V2.S4, V8.S4
-	VFMLA V29.S4, V2.S4, V9.S4
-	VMOV V4.B16, V12.B16
-	VMOV V4.B16, V13.B16
-	VFMLA V28.S4, V8.S4, V12.S4
-	VFMLA V29.S4, V9.S4, V13.S4
-	VMOV V5.B16, V8.B16
-	VMOV V5.B16, V9.B16
-	VFMLA V28.S4, V12.S4, V8.S4
-	VFMLA V29.S4, V13.S4, V9.S4
-	VMOV V6.B16, V12.B16
-	VMOV V6.B16, V13.B16
-	VFMLA V28.S4, V8.S4, V12.S4
-	VFMLA V29.S4, V9.S4, V13.S4
-	VMOV V7.B16, V8.B16
-	VMOV V7.B16, V9.B16
-	VFMLA V28.S4, V12.S4, V8.S4
-	VFMLA V29.S4, V13.S4, V9.S4
-	VMOV V7.B16, V28.B16
-	VMOV V7.B16, V29.B16
-	VFMLA V10.S4, V8.S4, V28.S4
-	VFMLA V11.S4, V9.S4, V29.S4
-	WORD $0x6e3cfcfc // fdiv v28.4s, v7.4s, v28.4s
-	WORD $0x6e3dfcfd // fdiv v29.4s, v7.4s, v29.4s
-	WORD $0x6e2fdf5a // fmul v26.4s, v26.4s, v15.4s
-	WORD $0x6e2fdf7b // fmul v27.4s, v27.4s, v15.4s
-	VMOV V28.B16, V8.B16
-	VMOV V29.B16, V9.B16
-	WORD $0x6ea0fb8a // fneg v10.4s, v28.4s
-	WORD $0x6ea0fbab // fneg v11.4s, v29.4s
-	VFMLA V28.S4, V10.S4, V8.S4
-	VFMLA V29.S4, V11.S4, V9.S4
-	VFMLA V26.S4, V8.S4, V28.S4
-	VFMLA V27.S4, V9.S4, V29.S4
-	FLDPQ 0(R6), (F8, F9)
-	WORD $0x6e28df9c // fmul v28.4s, v28.4s, v8.4s
-	WORD $0x6e29dfbd // fmul v29.4s, v29.4s, v9.4s
-	FLDPQ 0(R5), (F8, F9)
-	FSTPQ (F28, F29), 0(R4)
-	WORD $0x4eb0d508 // fsub v8.4s, v8.4s, v16.4s
-	WORD $0x4eb1d529 // fsub v9.4s, v9.4s, v17.4s
-	WORD $0x4e3cd6d6 // fadd v22.4s, v22.4s, v28.4s
-	WORD $0x4e3dd6f7 // fadd v23.4s, v23.4s, v29.4s
-	VFMLA V8.S4, V28.S4, V24.S4
-	VFMLA V9.S4, V29.S4, V25.S4
+	FLDPQ 0(R5), (F0, F1)
+	VMOV V4.B16, V6.B16
+	VMOV V5.B16, V7.B16
+	VFMLA V2.S4, V0.S4, V6.S4
+	VFMLA V3.S4, V1.S4, V7.S4
+	WORD $0x4e28f4c9 // fmax v9.4s, v6.4s, v8.4s
+	WORD $0x4e28f4ea // fmax v10.4s, v7.4s, v8.4s
+	WORD $0x4eabf529 // fmin v9.4s, v9.4s, v11.4s
+	WORD $0x4eabf54a // fmin v10.4s, v10.4s, v11.4s
+	WORD $0x4e2cd52d // fadd v13.4s, v9.4s, v12.4s
+	WORD $0x4e2cd54e // fadd v14.4s, v10.4s, v12.4s
+	WORD $0x4eacd5af // fsub v15.4s, v13.4s, v12.4s
+	WORD $0x4eacd5d0 // fsub v16.4s, v14.4s, v12.4s
+	WORD $0x4eafd529 // fsub v9.4s, v9.4s, v15.4s
+	WORD $0x4eb0d54a // fsub v10.4s, v10.4s, v16.4s
+	VSHL $23, V13.S4, V13.S4
+	VSHL $23, V14.S4, V14.S4
+	VMOV V18.B16, V0.B16
+	VMOV V18.B16, V1.B16
+	VFMLA V9.S4, V17.S4, V0.S4
+	VFMLA V10.S4, V17.S4, V1.S4
+	VMOV V19.B16, V15.B16
+	VMOV V19.B16, V16.B16
+	VFMLA V9.S4, V0.S4, V15.S4
+	VFMLA V10.S4, V1.S4, V16.S4
+	VMOV V20.B16, V0.B16
+	VMOV V20.B16, V1.B16
+	VFMLA V9.S4, V15.S4, V0.S4
+	VFMLA V10.S4, V16.S4, V1.S4
+	VMOV V21.B16, V15.B16
+	VMOV V21.B16, V16.B16
+	VFMLA V9.S4, V0.S4, V15.S4
+	VFMLA V10.S4, V1.S4, V16.S4
+	VMOV V22.B16, V0.B16
+	VMOV V22.B16, V1.B16
+	VFMLA V9.S4, V15.S4, V0.S4
+	VFMLA V10.S4, V16.S4, V1.S4
+	VMOV V22.B16, V15.B16
+	VMOV V22.B16, V16.B16
+	VFMLA V13.S4, V0.S4, V15.S4
+	VFMLA V14.S4, V1.S4, V16.S4
+	WORD $0x6e2ffecf // fdiv v15.4s, v22.4s, v15.4s
+	WORD $0x6e30fed0 // fdiv v16.4s, v22.4s, v16.4s
+	WORD $0x6e37dcc6 // fmul v6.4s, v6.4s, v23.4s
+	WORD $0x6e37dce7 // fmul v7.4s, v7.4s, v23.4s
+	VMOV V15.B16, V9.B16
+	VMOV V16.B16, V10.B16
+	VFMLS V15.S4, V15.S4, V9.S4
+	VFMLS V16.S4, V16.S4, V10.S4
+	VMOV V15.B16, V0.B16
+	VMOV V16.B16, V1.B16
+	VFMLA V9.S4, V6.S4, V0.S4
+	VFMLA V10.S4, V7.S4, V1.S4
+	FLDPQ 0(R6), (F6, F7)
+	WORD $0x6e26dc00 // fmul v0.4s, v0.4s, v6.4s
+	WORD $0x6e27dc21 // fmul v1.4s, v1.4s, v7.4s
+	FSTPQ (F0, F1), 0(R4)
+	FLDPQ 0(R5), (F9, F10)
+	WORD $0x4eb8d529 // fsub v9.4s, v9.4s, v24.4s
+	WORD $0x4eb9d54a // fsub v10.4s, v10.4s, v25.4s
+	WORD $0x4e20d75a // fadd v26.4s, v26.4s, v0.4s
+	WORD $0x4e21d77b // fadd v27.4s, v27.4s, v1.4s
+	VFMLA V0.S4, V9.S4, V28.S4
+	VFMLA V1.S4, V10.S4, V29.S4
 	ADD $64, R4
 	ADD $64, R5
 	ADD $64, R6
@@ -6196,8 +6201,8 @@ main:
 	ADD R11, R3
 	SUBS $1, R12, R12
 	BNE row
-	FSTPQ (F22, F23), 256(R13)
-	FSTPQ (F24, F25), 320(R13)
+	FSTPQ (F26, F27), 256(R13)
+	FSTPQ (F28, F29), 320(R13)
 	ADD $32, R13
 	ADD $32, R15
 	CMP $64, R15
@@ -6217,31 +6222,31 @@ TEXT tanhNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_y(R0), R3
 	MOVD planeArgs_rows(R0), R12
 	MOVD $0xc2ad0000, R26 // -86.5
-	VDUP R26, V0.S4
-	MOVD $0x42b00000, R26 // 88
-	VDUP R26, V1.S4
-	MOVD $0x3fb8aa3b, R26 // 1.442695
 	VDUP R26, V2.S4
-	MOVD $0x4b400000, R26 // 1.2582912e+07
+	MOVD $0x42b00000, R26 // 88
 	VDUP R26, V3.S4
-	MOVD $0xbf318000, R26 // -0.6933594
+	MOVD $0x3fb8aa3b, R26 // 1.442695
 	VDUP R26, V4.S4
-	MOVD $0x395e8083, R26 // 0.00021219444
+	MOVD $0x4b400000, R26 // 1.2582912e+07
 	VDUP R26, V5.S4
-	MOVD $0x39506967, R26 // 0.00019875691
-	VDUP R26, V6.S4
-	MOVD $0x3ab743ce, R26 // 0.0013981999
-	VDUP R26, V7.S4
-	MOVD $0x3c088908, R26 // 0.008333452
-	VDUP R26, V8.S4
-	MOVD $0x3d2aa9c1, R26 // 0.041665796
-	VDUP R26, V9.S4
-	MOVD $0x3e2aaaaa, R26 // 0.16666666
-	VDUP R26, V10.S4
-	MOVD $0x3f000000, R26 // 0.5
-	VDUP R26, V11.S4
-	MOVD $0x3f800000, R26 // 1
+	MOVD $0xbf318000, R26 // -0.6933594
 	VDUP R26, V12.S4
+	MOVD $0x395e8083, R26 // 0.00021219444
+	VDUP R26, V13.S4
+	MOVD $0x39506967, R26 // 0.00019875691
+	VDUP R26, V14.S4
+	MOVD $0x3ab743ce, R26 // 0.0013981999
+	VDUP R26, V15.S4
+	MOVD $0x3c088908, R26 // 0.008333452
+	VDUP R26, V16.S4
+	MOVD $0x3d2aa9c1, R26 // 0.041665796
+	VDUP R26, V17.S4
+	MOVD $0x3e2aaaaa, R26 // 0.16666666
+	VDUP R26, V18.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V19.S4
+	MOVD $0x3f800000, R26 // 1
+	VDUP R26, V20.S4
 
 row:
 	MOVD planeArgs_cols(R0), R14
@@ -6250,122 +6255,122 @@ row:
 	MOVD R3, R6
 
 main:
-	FLDPQ 0(R5), (F21, F22)
-	WORD $0x4e35d6b5 // fadd v21.4s, v21.4s, v21.4s
-	WORD $0x4e36d6d6 // fadd v22.4s, v22.4s, v22.4s
-	WORD $0x4e20f6b5 // fmax v21.4s, v21.4s, v0.4s
-	WORD $0x4e20f6d6 // fmax v22.4s, v22.4s, v0.4s
-	WORD $0x4ea1f6b5 // fmin v21.4s, v21.4s, v1.4s
-	WORD $0x4ea1f6d6 // fmin v22.4s, v22.4s, v1.4s
-	VMOV V3.B16, V13.B16
-	VMOV V3.B16, V14.B16
-	VFMLA V2.S4, V21.S4, V13.S4
-	VFMLA V2.S4, V22.S4, V14.S4
-	WORD $0x4ea3d5af // fsub v15.4s, v13.4s, v3.4s
-	WORD $0x4ea3d5d0 // fsub v16.4s, v14.4s, v3.4s
-	VFMLA V4.S4, V15.S4, V21.S4
-	VFMLA V4.S4, V16.S4, V22.S4
-	VFMLA V5.S4, V15.S4, V21.S4
-	VFMLA V5.S4, V16.S4, V22.S4
-	VMOV V7.B16, V19.B16
-	VMOV V7.B16, V20.B16
-	VFMLA V6.S4, V21.S4, V19.S4
-	VFMLA V6.S4, V22.S4, V20.S4
-	VMOV V8.B16, V15.B16
-	VMOV V8.B16, V16.B16
-	VFMLA V21.S4, V19.S4, V15.S4
-	VFMLA V22.S4, V20.S4, V16.S4
-	VMOV V9.B16, V19.B16
-	VMOV V9.B16, V20.B16
-	VFMLA V21.S4, V15.S4, V19.S4
-	VFMLA V22.S4, V16.S4, V20.S4
-	VMOV V10.B16, V15.B16
-	VMOV V10.B16, V16.B16
-	VFMLA V21.S4, V19.S4, V15.S4
-	VFMLA V22.S4, V20.S4, V16.S4
-	VMOV V11.B16, V19.B16
-	VMOV V11.B16, V20.B16
-	VFMLA V21.S4, V15.S4, V19.S4
-	VFMLA V22.S4, V16.S4, V20.S4
-	WORD $0x6e35de73 // fmul v19.4s, v19.4s, v21.4s
-	WORD $0x6e36de94 // fmul v20.4s, v20.4s, v22.4s
-	VMOV V21.B16, V15.B16
-	VMOV V22.B16, V16.B16
-	VFMLA V21.S4, V19.S4, V15.S4
-	VFMLA V22.S4, V20.S4, V16.S4
-	WORD $0x4e2cd5ef // fadd v15.4s, v15.4s, v12.4s
-	WORD $0x4e2cd610 // fadd v16.4s, v16.4s, v12.4s
-	VSHL $23, V13.S4, V13.S4
-	VSHL $23, V14.S4, V14.S4
-	VADD V12.S4, V13.S4, V13.S4
-	VADD V12.S4, V14.S4, V14.S4
-	WORD $0x6e2dddf5 // fmul v21.4s, v15.4s, v13.4s
-	WORD $0x6e2ede16 // fmul v22.4s, v16.4s, v14.4s
-	WORD $0x4eacd6ad // fsub v13.4s, v21.4s, v12.4s
-	WORD $0x4eacd6ce // fsub v14.4s, v22.4s, v12.4s
-	WORD $0x4e2cd6b5 // fadd v21.4s, v21.4s, v12.4s
-	WORD $0x4e2cd6d6 // fadd v22.4s, v22.4s, v12.4s
-	WORD $0x6e35fdb5 // fdiv v21.4s, v13.4s, v21.4s
-	WORD $0x6e36fdd6 // fdiv v22.4s, v14.4s, v22.4s
-	FSTPQ (F21, F22), 0(R4)
-	FLDPQ 32(R5), (F21, F22)
-	WORD $0x4e35d6b5 // fadd v21.4s, v21.4s, v21.4s
-	WORD $0x4e36d6d6 // fadd v22.4s, v22.4s, v22.4s
-	WORD $0x4e20f6b5 // fmax v21.4s, v21.4s, v0.4s
-	WORD $0x4e20f6d6 // fmax v22.4s, v22.4s, v0.4s
-	WORD $0x4ea1f6b5 // fmin v21.4s, v21.4s, v1.4s
-	WORD $0x4ea1f6d6 // fmin v22.4s, v22.4s, v1.4s
-	VMOV V3.B16, V13.B16
-	VMOV V3.B16, V14.B16
-	VFMLA V2.S4, V21.S4, V13.S4
-	VFMLA V2.S4, V22.S4, V14.S4
-	WORD $0x4ea3d5af // fsub v15.4s, v13.4s, v3.4s
-	WORD $0x4ea3d5d0 // fsub v16.4s, v14.4s, v3.4s
-	VFMLA V4.S4, V15.S4, V21.S4
-	VFMLA V4.S4, V16.S4, V22.S4
-	VFMLA V5.S4, V15.S4, V21.S4
-	VFMLA V5.S4, V16.S4, V22.S4
-	VMOV V7.B16, V19.B16
-	VMOV V7.B16, V20.B16
-	VFMLA V6.S4, V21.S4, V19.S4
-	VFMLA V6.S4, V22.S4, V20.S4
-	VMOV V8.B16, V15.B16
-	VMOV V8.B16, V16.B16
-	VFMLA V21.S4, V19.S4, V15.S4
-	VFMLA V22.S4, V20.S4, V16.S4
-	VMOV V9.B16, V19.B16
-	VMOV V9.B16, V20.B16
-	VFMLA V21.S4, V15.S4, V19.S4
-	VFMLA V22.S4, V16.S4, V20.S4
-	VMOV V10.B16, V15.B16
-	VMOV V10.B16, V16.B16
-	VFMLA V21.S4, V19.S4, V15.S4
-	VFMLA V22.S4, V20.S4, V16.S4
-	VMOV V11.B16, V19.B16
-	VMOV V11.B16, V20.B16
-	VFMLA V21.S4, V15.S4, V19.S4
-	VFMLA V22.S4, V16.S4, V20.S4
-	WORD $0x6e35de73 // fmul v19.4s, v19.4s, v21.4s
-	WORD $0x6e36de94 // fmul v20.4s, v20.4s, v22.4s
-	VMOV V21.B16, V15.B16
-	VMOV V22.B16, V16.B16
-	VFMLA V21.S4, V19.S4, V15.S4
-	VFMLA V22.S4, V20.S4, V16.S4
-	WORD $0x4e2cd5ef // fadd v15.4s, v15.4s, v12.4s
-	WORD $0x4e2cd610 // fadd v16.4s, v16.4s, v12.4s
-	VSHL $23, V13.S4, V13.S4
-	VSHL $23, V14.S4, V14.S4
-	VADD V12.S4, V13.S4, V13.S4
-	VADD V12.S4, V14.S4, V14.S4
-	WORD $0x6e2dddf5 // fmul v21.4s, v15.4s, v13.4s
-	WORD $0x6e2ede16 // fmul v22.4s, v16.4s, v14.4s
-	WORD $0x4eacd6ad // fsub v13.4s, v21.4s, v12.4s
-	WORD $0x4eacd6ce // fsub v14.4s, v22.4s, v12.4s
-	WORD $0x4e2cd6b5 // fadd v21.4s, v21.4s, v12.4s
-	WORD $0x4e2cd6d6 // fadd v22.4s, v22.4s, v12.4s
-	WORD $0x6e35fdb5 // fdiv v21.4s, v13.4s, v21.4s
-	WORD $0x6e36fdd6 // fdiv v22.4s, v14.4s, v22.4s
-	FSTPQ (F21, F22), 32(R4)
+	FLDPQ 0(R5), (F0, F1)
+	WORD $0x4e20d400 // fadd v0.4s, v0.4s, v0.4s
+	WORD $0x4e21d421 // fadd v1.4s, v1.4s, v1.4s
+	WORD $0x4e20f440 // fmax v0.4s, v2.4s, v0.4s
+	WORD $0x4e21f441 // fmax v1.4s, v2.4s, v1.4s
+	WORD $0x4ea0f460 // fmin v0.4s, v3.4s, v0.4s
+	WORD $0x4ea1f461 // fmin v1.4s, v3.4s, v1.4s
+	VMOV V5.B16, V6.B16
+	VMOV V5.B16, V7.B16
+	VFMLA V0.S4, V4.S4, V6.S4
+	VFMLA V1.S4, V4.S4, V7.S4
+	WORD $0x4ea5d4ca // fsub v10.4s, v6.4s, v5.4s
+	WORD $0x4ea5d4eb // fsub v11.4s, v7.4s, v5.4s
+	VFMLA V12.S4, V10.S4, V0.S4
+	VFMLA V12.S4, V11.S4, V1.S4
+	VFMLA V13.S4, V10.S4, V0.S4
+	VFMLA V13.S4, V11.S4, V1.S4
+	VMOV V15.B16, V8.B16
+	VMOV V15.B16, V9.B16
+	VFMLA V0.S4, V14.S4, V8.S4
+	VFMLA V1.S4, V14.S4, V9.S4
+	VMOV V16.B16, V10.B16
+	VMOV V16.B16, V11.B16
+	VFMLA V0.S4, V8.S4, V10.S4
+	VFMLA V1.S4, V9.S4, V11.S4
+	VMOV V17.B16, V8.B16
+	VMOV V17.B16, V9.B16
+	VFMLA V0.S4, V10.S4, V8.S4
+	VFMLA V1.S4, V11.S4, V9.S4
+	VMOV V18.B16, V10.B16
+	VMOV V18.B16, V11.B16
+	VFMLA V0.S4, V8.S4, V10.S4
+	VFMLA V1.S4, V9.S4, V11.S4
+	VMOV V19.B16, V8.B16
+	VMOV V19.B16, V9.B16
+	VFMLA V0.S4, V10.S4, V8.S4
+	VFMLA V1.S4, V11.S4, V9.S4
+	WORD $0x6e20dd08 // fmul v8.4s, v8.4s, v0.4s
+	WORD $0x6e21dd29 // fmul v9.4s, v9.4s, v1.4s
+	VMOV V0.B16, V10.B16
+	VMOV V1.B16, V11.B16
+	VFMLA V0.S4, V8.S4, V10.S4
+	VFMLA V1.S4, V9.S4, V11.S4
+	WORD $0x4e34d54a // fadd v10.4s, v10.4s, v20.4s
+	WORD $0x4e34d56b // fadd v11.4s, v11.4s, v20.4s
+	VSHL $23, V6.S4, V6.S4
+	VSHL $23, V7.S4, V7.S4
+	VADD V20.S4, V6.S4, V6.S4
+	VADD V20.S4, V7.S4, V7.S4
+	WORD $0x6e2adcc0 // fmul v0.4s, v6.4s, v10.4s
+	WORD $0x6e2bdce1 // fmul v1.4s, v7.4s, v11.4s
+	WORD $0x4eb4d406 // fsub v6.4s, v0.4s, v20.4s
+	WORD $0x4eb4d427 // fsub v7.4s, v1.4s, v20.4s
+	WORD $0x4e34d400 // fadd v0.4s, v0.4s, v20.4s
+	WORD $0x4e34d421 // fadd v1.4s, v1.4s, v20.4s
+	WORD $0x6e20fcc0 // fdiv v0.4s, v6.4s, v0.4s
+	WORD $0x6e21fce1 // fdiv v1.4s, v7.4s, v1.4s
+	FSTPQ (F0, F1), 0(R4)
+	FLDPQ 32(R5), (F0, F1)
+	WORD $0x4e20d400 // fadd v0.4s, v0.4s, v0.4s
+	WORD $0x4e21d421 // fadd v1.4s, v1.4s, v1.4s
+	WORD $0x4e20f440 // fmax v0.4s, v2.4s, v0.4s
+	WORD $0x4e21f441 // fmax v1.4s, v2.4s, v1.4s
+	WORD $0x4ea0f460 // fmin v0.4s, v3.4s, v0.4s
+	WORD $0x4ea1f461 // fmin v1.4s, v3.4s, v1.4s
+	VMOV V5.B16, V8.B16
+	VMOV V5.B16, V9.B16
+	VFMLA V0.S4, V4.S4, V8.S4
+	VFMLA V1.S4, V4.S4, V9.S4
+	WORD $0x4ea5d50a // fsub v10.4s, v8.4s, v5.4s
+	WORD $0x4ea5d52b // fsub v11.4s, v9.4s, v5.4s
+	VFMLA V12.S4, V10.S4, V0.S4
+	VFMLA V12.S4, V11.S4, V1.S4
+	VFMLA V13.S4, V10.S4, V0.S4
+	VFMLA V13.S4, V11.S4, V1.S4
+	VMOV V15.B16, V6.B16
+	VMOV V15.B16, V7.B16
+	VFMLA V0.S4, V14.S4, V6.S4
+	VFMLA V1.S4, V14.S4, V7.S4
+	VMOV V16.B16, V10.B16
+	VMOV V16.B16, V11.B16
+	VFMLA V0.S4, V6.S4, V10.S4
+	VFMLA V1.S4, V7.S4, V11.S4
+	VMOV V17.B16, V6.B16
+	VMOV V17.B16, V7.B16
+	VFMLA V0.S4, V10.S4, V6.S4
+	VFMLA V1.S4, V11.S4, V7.S4
+	VMOV V18.B16, V10.B16
+	VMOV V18.B16, V11.B16
+	VFMLA V0.S4, V6.S4, V10.S4
+	VFMLA V1.S4, V7.S4, V11.S4
+	VMOV V19.B16, V6.B16
+	VMOV V19.B16, V7.B16
+	VFMLA V0.S4, V10.S4, V6.S4
+	VFMLA V1.S4, V11.S4, V7.S4
+	WORD $0x6e20dcc6 // fmul v6.4s, v6.4s, v0.4s
+	WORD $0x6e21dce7 // fmul v7.4s, v7.4s, v1.4s
+	VMOV V0.B16, V10.B16
+	VMOV V1.B16, V11.B16
+	VFMLA V0.S4, V6.S4, V10.S4
+	VFMLA V1.S4, V7.S4, V11.S4
+	WORD $0x4e34d54a // fadd v10.4s, v10.4s, v20.4s
+	WORD $0x4e34d56b // fadd v11.4s, v11.4s, v20.4s
+	VSHL $23, V8.S4, V8.S4
+	VSHL $23, V9.S4, V9.S4
+	VADD V20.S4, V8.S4, V8.S4
+	VADD V20.S4, V9.S4, V9.S4
+	WORD $0x6e2add00 // fmul v0.4s, v8.4s, v10.4s
+	WORD $0x6e2bdd21 // fmul v1.4s, v9.4s, v11.4s
+	WORD $0x4eb4d408 // fsub v8.4s, v0.4s, v20.4s
+	WORD $0x4eb4d429 // fsub v9.4s, v1.4s, v20.4s
+	WORD $0x4e34d400 // fadd v0.4s, v0.4s, v20.4s
+	WORD $0x4e34d421 // fadd v1.4s, v1.4s, v20.4s
+	WORD $0x6e20fd00 // fdiv v0.4s, v8.4s, v0.4s
+	WORD $0x6e21fd21 // fdiv v1.4s, v9.4s, v1.4s
+	FSTPQ (F0, F1), 32(R4)
 	ADD $64, R4
 	ADD $64, R5
 	ADD $64, R6
@@ -6390,48 +6395,44 @@ TEXT geluNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_x(R0), R2
 	MOVD planeArgs_y(R0), R3
 	MOVD planeArgs_rows(R0), R12
-	MOVD $0xc2c80000, R26 // -100
-	VDUP R26, V0.S4
-	MOVD $0x4b40007f, R26 // 1.2583039e+07
-	VDUP R26, V1.S4
-	MOVD $0x3aaddd0a, R26 // 0.0013264727
-	VDUP R26, V2.S4
-	MOVD $0x3c1e7544, R26 // 0.009671513
-	VDUP R26, V3.S4
-	MOVD $0x3d635ba9, R26 // 0.055507336
-	VDUP R26, V4.S4
-	MOVD $0x3e75fcde, R26 // 0.24022242
-	VDUP R26, V5.S4
-	MOVD $0x3f317215, R26 // 0.693147
-	VDUP R26, V6.S4
-	MOVD $0x3f800000, R26 // 1
-	VDUP R26, V7.S4
 	MOVD $0x80000000, R26 // -0
-	VDUP R26, V11.S4
+	VDUP R26, V2.S4
 	MOVD $0xc0c00000, R26 // -6
-	VDUP R26, V12.S4
+	VDUP R26, V3.S4
 	MOVD $0xbf38aa3b, R26 // -0.7213475
+	VDUP R26, V6.S4
+	MOVD $0x4b40007f, R26 // 1.2583039e+07
+	VDUP R26, V7.S4
+	MOVD $0x3aaddd0a, R26 // 0.0013264727
+	VDUP R26, V12.S4
+	MOVD $0x3c1e7544, R26 // 0.009671513
 	VDUP R26, V13.S4
-	MOVD $0x00000000, R26 // 0
+	MOVD $0x3d635ba9, R26 // 0.055507336
 	VDUP R26, V14.S4
-	MOVD $0x37fbf6ab, R26 // 3.0036395e-05
+	MOVD $0x3e75fcde, R26 // 0.24022242
 	VDUP R26, V15.S4
-	MOVD $0x3a080d08, R26 // 0.000518993
+	MOVD $0x3f317215, R26 // 0.693147
 	VDUP R26, V16.S4
-	MOVD $0x3b80e1f7, R26 // 0.003933187
+	MOVD $0x3f800000, R26 // 1
 	VDUP R26, V17.S4
-	MOVD $0x3c90dceb, R26 // 0.017683467
-	VDUP R26, V18.S4
-	MOVD $0x3d5fda4f, R26 // 0.054651555
-	VDUP R26, V19.S4
-	MOVD $0x3e040986, R26 // 0.12894258
+	MOVD $0x37fbf6ab, R26 // 3.0036395e-05
 	VDUP R26, V20.S4
-	MOVD $0x3e7eeb6c, R26 // 0.24894494
+	MOVD $0x3a080d08, R26 // 0.000518993
 	VDUP R26, V21.S4
-	MOVD $0x3ecc3443, R26 // 0.39883623
+	MOVD $0x3b80e1f7, R26 // 0.003933187
 	VDUP R26, V22.S4
-	MOVD $0x3effffc6, R26 // 0.49999827
+	MOVD $0x3c90dceb, R26 // 0.017683467
 	VDUP R26, V23.S4
+	MOVD $0x3d5fda4f, R26 // 0.054651555
+	VDUP R26, V24.S4
+	MOVD $0x3e040986, R26 // 0.12894258
+	VDUP R26, V25.S4
+	MOVD $0x3e7eeb6c, R26 // 0.24894494
+	VDUP R26, V26.S4
+	MOVD $0x3ecc3443, R26 // 0.39883623
+	VDUP R26, V27.S4
+	MOVD $0x3effffc6, R26 // 0.49999827
+	VDUP R26, V28.S4
 
 row:
 	MOVD planeArgs_cols(R0), R14
@@ -6440,170 +6441,168 @@ row:
 	MOVD R3, R6
 
 main:
-	FMOVQ 0(R5), F24
-	VORR V11.B16, V24.B16, V25.B16
-	WORD $0x4e2cf739 // fmax v25.4s, v25.4s, v12.4s
-	WORD $0x6e2ddf3a // fmul v26.4s, v25.4s, v13.4s
-	WORD $0x6e39df5a // fmul v26.4s, v26.4s, v25.4s
-	WORD $0x4e20f75a // fmax v26.4s, v26.4s, v0.4s
-	WORD $0x4e21d749 // fadd v9.4s, v26.4s, v1.4s
-	WORD $0x4ea1d528 // fsub v8.4s, v9.4s, v1.4s
-	WORD $0x4ea8d75a // fsub v26.4s, v26.4s, v8.4s
+	FLDPQ 0(R5), (F0, F1)
+	VORR V2.B16, V0.B16, V0.B16
+	VORR V2.B16, V1.B16, V1.B16
+	WORD $0x4e20f464 // fmax v4.4s, v3.4s, v0.4s
+	WORD $0x4e21f465 // fmax v5.4s, v3.4s, v1.4s
+	WORD $0x6e26dc80 // fmul v0.4s, v4.4s, v6.4s
+	WORD $0x6e26dca1 // fmul v1.4s, v5.4s, v6.4s
+	WORD $0x6e24dc00 // fmul v0.4s, v0.4s, v4.4s
+	WORD $0x6e25dc21 // fmul v1.4s, v1.4s, v5.4s
+	WORD $0x4e27d408 // fadd v8.4s, v0.4s, v7.4s
+	WORD $0x4e27d429 // fadd v9.4s, v1.4s, v7.4s
+	WORD $0x4ea7d50a // fsub v10.4s, v8.4s, v7.4s
+	WORD $0x4ea7d52b // fsub v11.4s, v9.4s, v7.4s
+	WORD $0x4eaad400 // fsub v0.4s, v0.4s, v10.4s
+	WORD $0x4eabd421 // fsub v1.4s, v1.4s, v11.4s
+	VSHL $23, V8.S4, V8.S4
 	VSHL $23, V9.S4, V9.S4
-	VMOV V3.B16, V8.B16
-	VFMLA V26.S4, V2.S4, V8.S4
-	VMOV V4.B16, V10.B16
-	VFMLA V26.S4, V8.S4, V10.S4
-	VMOV V5.B16, V8.B16
-	VFMLA V26.S4, V10.S4, V8.S4
-	VMOV V6.B16, V10.B16
-	VFMLA V26.S4, V8.S4, V10.S4
-	VMOV V7.B16, V8.B16
-	VFMLA V26.S4, V10.S4, V8.S4
-	WORD $0x6e29dd1a // fmul v26.4s, v8.4s, v9.4s
-	VMOV V16.B16, V8.B16
-	VFMLA V25.S4, V15.S4, V8.S4
-	VMOV V17.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V18.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V19.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V20.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
+	VMOV V13.B16, V18.B16
+	VMOV V13.B16, V19.B16
+	VFMLA V0.S4, V12.S4, V18.S4
+	VFMLA V1.S4, V12.S4, V19.S4
+	VMOV V14.B16, V10.B16
+	VMOV V14.B16, V11.B16
+	VFMLA V0.S4, V18.S4, V10.S4
+	VFMLA V1.S4, V19.S4, V11.S4
+	VMOV V15.B16, V18.B16
+	VMOV V15.B16, V19.B16
+	VFMLA V0.S4, V10.S4, V18.S4
+	VFMLA V1.S4, V11.S4, V19.S4
+	VMOV V16.B16, V10.B16
+	VMOV V16.B16, V11.B16
+	VFMLA V0.S4, V18.S4, V10.S4
+	VFMLA V1.S4, V19.S4, V11.S4
+	VMOV V17.B16, V18.B16
+	VMOV V17.B16, V19.B16
+	VFMLA V0.S4, V10.S4, V18.S4
+	VFMLA V1.S4, V11.S4, V19.S4
+	WORD $0x6e28de52 // fmul v18.4s, v18.4s, v8.4s
+	WORD $0x6e29de73 // fmul v19.4s, v19.4s, v9.4s
 	VMOV V21.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V22.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
+	VMOV V21.B16, V11.B16
+	VFMLA V4.S4, V20.S4, V10.S4
+	VFMLA V5.S4, V20.S4, V11.S4
+	VMOV V22.B16, V0.B16
+	VMOV V22.B16, V1.B16
+	VFMLA V4.S4, V10.S4, V0.S4
+	VFMLA V5.S4, V11.S4, V1.S4
 	VMOV V23.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	WORD $0x6e2adf5a // fmul v26.4s, v26.4s, v10.4s
-	WORD $0x4e2ef718 // fmax v24.4s, v24.4s, v14.4s
-	VFMLA V26.S4, V25.S4, V24.S4
-	FMOVQ F24, 0(R4)
-	FMOVQ 16(R5), F24
-	VORR V11.B16, V24.B16, V25.B16
-	WORD $0x4e2cf739 // fmax v25.4s, v25.4s, v12.4s
-	WORD $0x6e2ddf3a // fmul v26.4s, v25.4s, v13.4s
-	WORD $0x6e39df5a // fmul v26.4s, v26.4s, v25.4s
-	WORD $0x4e20f75a // fmax v26.4s, v26.4s, v0.4s
-	WORD $0x4e21d749 // fadd v9.4s, v26.4s, v1.4s
-	WORD $0x4ea1d528 // fsub v8.4s, v9.4s, v1.4s
-	WORD $0x4ea8d75a // fsub v26.4s, v26.4s, v8.4s
+	VMOV V23.B16, V11.B16
+	VFMLA V4.S4, V0.S4, V10.S4
+	VFMLA V5.S4, V1.S4, V11.S4
+	VMOV V24.B16, V0.B16
+	VMOV V24.B16, V1.B16
+	VFMLA V4.S4, V10.S4, V0.S4
+	VFMLA V5.S4, V11.S4, V1.S4
+	VMOV V25.B16, V10.B16
+	VMOV V25.B16, V11.B16
+	VFMLA V4.S4, V0.S4, V10.S4
+	VFMLA V5.S4, V1.S4, V11.S4
+	VMOV V26.B16, V0.B16
+	VMOV V26.B16, V1.B16
+	VFMLA V4.S4, V10.S4, V0.S4
+	VFMLA V5.S4, V11.S4, V1.S4
+	VMOV V27.B16, V10.B16
+	VMOV V27.B16, V11.B16
+	VFMLA V4.S4, V0.S4, V10.S4
+	VFMLA V5.S4, V1.S4, V11.S4
+	VMOV V28.B16, V0.B16
+	VMOV V28.B16, V1.B16
+	VFMLA V4.S4, V10.S4, V0.S4
+	VFMLA V5.S4, V11.S4, V1.S4
+	WORD $0x6e32dc00 // fmul v0.4s, v0.4s, v18.4s
+	WORD $0x6e33dc21 // fmul v1.4s, v1.4s, v19.4s
+	FLDPQ 0(R5), (F18, F19)
+	VEOR V8.B16, V8.B16, V8.B16
+	VEOR V9.B16, V9.B16, V9.B16
+	WORD $0x4e28f652 // fmax v18.4s, v18.4s, v8.4s
+	WORD $0x4e29f673 // fmax v19.4s, v19.4s, v9.4s
+	VFMLA V4.S4, V0.S4, V18.S4
+	VFMLA V5.S4, V1.S4, V19.S4
+	FSTPQ (F18, F19), 0(R4)
+	FLDPQ 32(R5), (F0, F1)
+	VORR V2.B16, V0.B16, V0.B16
+	VORR V2.B16, V1.B16, V1.B16
+	WORD $0x4e20f464 // fmax v4.4s, v3.4s, v0.4s
+	WORD $0x4e21f465 // fmax v5.4s, v3.4s, v1.4s
+	WORD $0x6e26dc80 // fmul v0.4s, v4.4s, v6.4s
+	WORD $0x6e26dca1 // fmul v1.4s, v5.4s, v6.4s
+	WORD $0x6e24dc00 // fmul v0.4s, v0.4s, v4.4s
+	WORD $0x6e25dc21 // fmul v1.4s, v1.4s, v5.4s
+	WORD $0x4e27d408 // fadd v8.4s, v0.4s, v7.4s
+	WORD $0x4e27d429 // fadd v9.4s, v1.4s, v7.4s
+	WORD $0x4ea7d512 // fsub v18.4s, v8.4s, v7.4s
+	WORD $0x4ea7d533 // fsub v19.4s, v9.4s, v7.4s
+	WORD $0x4eb2d400 // fsub v0.4s, v0.4s, v18.4s
+	WORD $0x4eb3d421 // fsub v1.4s, v1.4s, v19.4s
+	VSHL $23, V8.S4, V8.S4
 	VSHL $23, V9.S4, V9.S4
-	VMOV V3.B16, V8.B16
-	VFMLA V26.S4, V2.S4, V8.S4
-	VMOV V4.B16, V10.B16
-	VFMLA V26.S4, V8.S4, V10.S4
-	VMOV V5.B16, V8.B16
-	VFMLA V26.S4, V10.S4, V8.S4
-	VMOV V6.B16, V10.B16
-	VFMLA V26.S4, V8.S4, V10.S4
-	VMOV V7.B16, V8.B16
-	VFMLA V26.S4, V10.S4, V8.S4
-	WORD $0x6e29dd1a // fmul v26.4s, v8.4s, v9.4s
-	VMOV V16.B16, V8.B16
-	VFMLA V25.S4, V15.S4, V8.S4
+	VMOV V13.B16, V10.B16
+	VMOV V13.B16, V11.B16
+	VFMLA V0.S4, V12.S4, V10.S4
+	VFMLA V1.S4, V12.S4, V11.S4
+	VMOV V14.B16, V18.B16
+	VMOV V14.B16, V19.B16
+	VFMLA V0.S4, V10.S4, V18.S4
+	VFMLA V1.S4, V11.S4, V19.S4
+	VMOV V15.B16, V10.B16
+	VMOV V15.B16, V11.B16
+	VFMLA V0.S4, V18.S4, V10.S4
+	VFMLA V1.S4, V19.S4, V11.S4
+	VMOV V16.B16, V18.B16
+	VMOV V16.B16, V19.B16
+	VFMLA V0.S4, V10.S4, V18.S4
+	VFMLA V1.S4, V11.S4, V19.S4
 	VMOV V17.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V18.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V19.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V20.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V21.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V22.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V23.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	WORD $0x6e2adf5a // fmul v26.4s, v26.4s, v10.4s
-	WORD $0x4e2ef718 // fmax v24.4s, v24.4s, v14.4s
-	VFMLA V26.S4, V25.S4, V24.S4
-	FMOVQ F24, 16(R4)
-	FMOVQ 32(R5), F24
-	VORR V11.B16, V24.B16, V25.B16
-	WORD $0x4e2cf739 // fmax v25.4s, v25.4s, v12.4s
-	WORD $0x6e2ddf3a // fmul v26.4s, v25.4s, v13.4s
-	WORD $0x6e39df5a // fmul v26.4s, v26.4s, v25.4s
-	WORD $0x4e20f75a // fmax v26.4s, v26.4s, v0.4s
-	WORD $0x4e21d749 // fadd v9.4s, v26.4s, v1.4s
-	WORD $0x4ea1d528 // fsub v8.4s, v9.4s, v1.4s
-	WORD $0x4ea8d75a // fsub v26.4s, v26.4s, v8.4s
-	VSHL $23, V9.S4, V9.S4
-	VMOV V3.B16, V8.B16
-	VFMLA V26.S4, V2.S4, V8.S4
-	VMOV V4.B16, V10.B16
-	VFMLA V26.S4, V8.S4, V10.S4
-	VMOV V5.B16, V8.B16
-	VFMLA V26.S4, V10.S4, V8.S4
-	VMOV V6.B16, V10.B16
-	VFMLA V26.S4, V8.S4, V10.S4
-	VMOV V7.B16, V8.B16
-	VFMLA V26.S4, V10.S4, V8.S4
-	WORD $0x6e29dd1a // fmul v26.4s, v8.4s, v9.4s
-	VMOV V16.B16, V8.B16
-	VFMLA V25.S4, V15.S4, V8.S4
-	VMOV V17.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V18.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V19.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V20.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V21.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V22.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V23.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	WORD $0x6e2adf5a // fmul v26.4s, v26.4s, v10.4s
-	WORD $0x4e2ef718 // fmax v24.4s, v24.4s, v14.4s
-	VFMLA V26.S4, V25.S4, V24.S4
-	FMOVQ F24, 32(R4)
-	FMOVQ 48(R5), F24
-	VORR V11.B16, V24.B16, V25.B16
-	WORD $0x4e2cf739 // fmax v25.4s, v25.4s, v12.4s
-	WORD $0x6e2ddf3a // fmul v26.4s, v25.4s, v13.4s
-	WORD $0x6e39df5a // fmul v26.4s, v26.4s, v25.4s
-	WORD $0x4e20f75a // fmax v26.4s, v26.4s, v0.4s
-	WORD $0x4e21d749 // fadd v9.4s, v26.4s, v1.4s
-	WORD $0x4ea1d528 // fsub v8.4s, v9.4s, v1.4s
-	WORD $0x4ea8d75a // fsub v26.4s, v26.4s, v8.4s
-	VSHL $23, V9.S4, V9.S4
-	VMOV V3.B16, V8.B16
-	VFMLA V26.S4, V2.S4, V8.S4
-	VMOV V4.B16, V10.B16
-	VFMLA V26.S4, V8.S4, V10.S4
-	VMOV V5.B16, V8.B16
-	VFMLA V26.S4, V10.S4, V8.S4
-	VMOV V6.B16, V10.B16
-	VFMLA V26.S4, V8.S4, V10.S4
-	VMOV V7.B16, V8.B16
-	VFMLA V26.S4, V10.S4, V8.S4
-	WORD $0x6e29dd1a // fmul v26.4s, v8.4s, v9.4s
-	VMOV V16.B16, V8.B16
-	VFMLA V25.S4, V15.S4, V8.S4
-	VMOV V17.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V18.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V19.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V20.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V21.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V22.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V23.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	WORD $0x6e2adf5a // fmul v26.4s, v26.4s, v10.4s
-	WORD $0x4e2ef718 // fmax v24.4s, v24.4s, v14.4s
-	VFMLA V26.S4, V25.S4, V24.S4
-	FMOVQ F24, 48(R4)
+	VMOV V17.B16, V11.B16
+	VFMLA V0.S4, V18.S4, V10.S4
+	VFMLA V1.S4, V19.S4, V11.S4
+	WORD $0x6e28dd4a // fmul v10.4s, v10.4s, v8.4s
+	WORD $0x6e29dd6b // fmul v11.4s, v11.4s, v9.4s
+	VMOV V21.B16, V18.B16
+	VMOV V21.B16, V19.B16
+	VFMLA V4.S4, V20.S4, V18.S4
+	VFMLA V5.S4, V20.S4, V19.S4
+	VMOV V22.B16, V0.B16
+	VMOV V22.B16, V1.B16
+	VFMLA V4.S4, V18.S4, V0.S4
+	VFMLA V5.S4, V19.S4, V1.S4
+	VMOV V23.B16, V18.B16
+	VMOV V23.B16, V19.B16
+	VFMLA V4.S4, V0.S4, V18.S4
+	VFMLA V5.S4, V1.S4, V19.S4
+	VMOV V24.B16, V0.B16
+	VMOV V24.B16, V1.B16
+	VFMLA V4.S4, V18.S4, V0.S4
+	VFMLA V5.S4, V19.S4, V1.S4
+	VMOV V25.B16, V18.B16
+	VMOV V25.B16, V19.B16
+	VFMLA V4.S4, V0.S4, V18.S4
+	VFMLA V5.S4, V1.S4, V19.S4
+	VMOV V26.B16, V0.B16
+	VMOV V26.B16, V1.B16
+	VFMLA V4.S4, V18.S4, V0.S4
+	VFMLA V5.S4, V19.S4, V1.S4
+	VMOV V27.B16, V18.B16
+	VMOV V27.B16, V19.B16
+	VFMLA V4.S4, V0.S4, V18.S4
+	VFMLA V5.S4, V1.S4, V19.S4
+	VMOV V28.B16, V0.B16
+	VMOV V28.B16, V1.B16
+	VFMLA V4.S4, V18.S4, V0.S4
+	VFMLA V5.S4, V19.S4, V1.S4
+	WORD $0x6e2adc00 // fmul v0.4s, v0.4s, v10.4s
+	WORD $0x6e2bdc21 // fmul v1.4s, v1.4s, v11.4s
+	FLDPQ 32(R5), (F10, F11)
+	VEOR V8.B16, V8.B16, V8.B16
+	VEOR V9.B16, V9.B16, V9.B16
+	WORD $0x4e28f54a // fmax v10.4s, v10.4s, v8.4s
+	WORD $0x4e29f56b // fmax v11.4s, v11.4s, v9.4s
+	VFMLA V4.S4, V0.S4, V10.S4
+	VFMLA V5.S4, V1.S4, V11.S4
+	FSTPQ (F10, F11), 32(R4)
 	ADD $64, R4
 	ADD $64, R5
 	ADD $64, R6
@@ -6628,48 +6627,46 @@ TEXT geluBackwardNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_x(R0), R2
 	MOVD planeArgs_y(R0), R3
 	MOVD planeArgs_rows(R0), R12
-	MOVD $0xc2c80000, R26 // -100
-	VDUP R26, V0.S4
-	MOVD $0x4b40007f, R26 // 1.2583039e+07
-	VDUP R26, V1.S4
-	MOVD $0x3aaddd0a, R26 // 0.0013264727
-	VDUP R26, V2.S4
-	MOVD $0x3c1e7544, R26 // 0.009671513
-	VDUP R26, V3.S4
-	MOVD $0x3d635ba9, R26 // 0.055507336
-	VDUP R26, V4.S4
-	MOVD $0x3e75fcde, R26 // 0.24022242
-	VDUP R26, V5.S4
-	MOVD $0x3f317215, R26 // 0.693147
-	VDUP R26, V6.S4
-	MOVD $0x3f800000, R26 // 1
-	VDUP R26, V7.S4
 	MOVD $0x80000000, R26 // -0
-	VDUP R26, V11.S4
+	VDUP R26, V2.S4
 	MOVD $0xc0c00000, R26 // -6
-	VDUP R26, V12.S4
+	VDUP R26, V3.S4
 	MOVD $0xbf38aa3b, R26 // -0.7213475
+	VDUP R26, V6.S4
+	MOVD $0x4b40007f, R26 // 1.2583039e+07
+	VDUP R26, V7.S4
+	MOVD $0x3aaddd0a, R26 // 0.0013264727
+	VDUP R26, V12.S4
+	MOVD $0x3c1e7544, R26 // 0.009671513
 	VDUP R26, V13.S4
-	MOVD $0x3f000000, R26 // 0.5
+	MOVD $0x3d635ba9, R26 // 0.055507336
 	VDUP R26, V14.S4
-	MOVD $0x37fbf6ab, R26 // 3.0036395e-05
+	MOVD $0x3e75fcde, R26 // 0.24022242
 	VDUP R26, V15.S4
-	MOVD $0x3a080d08, R26 // 0.000518993
+	MOVD $0x3f317215, R26 // 0.693147
 	VDUP R26, V16.S4
-	MOVD $0x3b80e1f7, R26 // 0.003933187
+	MOVD $0x3f800000, R26 // 1
 	VDUP R26, V17.S4
-	MOVD $0x3c90dceb, R26 // 0.017683467
-	VDUP R26, V18.S4
-	MOVD $0x3d5fda4f, R26 // 0.054651555
-	VDUP R26, V19.S4
-	MOVD $0x3e040986, R26 // 0.12894258
+	MOVD $0x37fbf6ab, R26 // 3.0036395e-05
 	VDUP R26, V20.S4
-	MOVD $0x3e7eeb6c, R26 // 0.24894494
+	MOVD $0x3a080d08, R26 // 0.000518993
 	VDUP R26, V21.S4
-	MOVD $0x3f4c3b36, R26 // 0.7977785
+	MOVD $0x3b80e1f7, R26 // 0.003933187
 	VDUP R26, V22.S4
-	MOVD $0x3effffc6, R26 // 0.49999827
+	MOVD $0x3c90dceb, R26 // 0.017683467
 	VDUP R26, V23.S4
+	MOVD $0x3d5fda4f, R26 // 0.054651555
+	VDUP R26, V24.S4
+	MOVD $0x3e040986, R26 // 0.12894258
+	VDUP R26, V25.S4
+	MOVD $0x3e7eeb6c, R26 // 0.24894494
+	VDUP R26, V26.S4
+	MOVD $0x3f4c3b36, R26 // 0.7977785
+	VDUP R26, V27.S4
+	MOVD $0x3effffc6, R26 // 0.49999827
+	VDUP R26, V28.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V29.S4
 
 row:
 	MOVD planeArgs_cols(R0), R14
@@ -6678,186 +6675,178 @@ row:
 	MOVD R3, R6
 
 main:
-	FMOVQ 0(R5), F24
-	VORR V11.B16, V24.B16, V25.B16
-	WORD $0x4e2cf739 // fmax v25.4s, v25.4s, v12.4s
-	WORD $0x6e2ddf3a // fmul v26.4s, v25.4s, v13.4s
-	WORD $0x6e39df5a // fmul v26.4s, v26.4s, v25.4s
-	WORD $0x4e20f75a // fmax v26.4s, v26.4s, v0.4s
-	WORD $0x4e21d749 // fadd v9.4s, v26.4s, v1.4s
-	WORD $0x4ea1d528 // fsub v8.4s, v9.4s, v1.4s
-	WORD $0x4ea8d75a // fsub v26.4s, v26.4s, v8.4s
+	FLDPQ 0(R5), (F0, F1)
+	VORR V2.B16, V0.B16, V0.B16
+	VORR V2.B16, V1.B16, V1.B16
+	WORD $0x4e20f464 // fmax v4.4s, v3.4s, v0.4s
+	WORD $0x4e21f465 // fmax v5.4s, v3.4s, v1.4s
+	WORD $0x6e26dc80 // fmul v0.4s, v4.4s, v6.4s
+	WORD $0x6e26dca1 // fmul v1.4s, v5.4s, v6.4s
+	WORD $0x6e24dc00 // fmul v0.4s, v0.4s, v4.4s
+	WORD $0x6e25dc21 // fmul v1.4s, v1.4s, v5.4s
+	WORD $0x4e27d408 // fadd v8.4s, v0.4s, v7.4s
+	WORD $0x4e27d429 // fadd v9.4s, v1.4s, v7.4s
+	WORD $0x4ea7d50a // fsub v10.4s, v8.4s, v7.4s
+	WORD $0x4ea7d52b // fsub v11.4s, v9.4s, v7.4s
+	WORD $0x4eaad400 // fsub v0.4s, v0.4s, v10.4s
+	WORD $0x4eabd421 // fsub v1.4s, v1.4s, v11.4s
+	VSHL $23, V8.S4, V8.S4
 	VSHL $23, V9.S4, V9.S4
-	VMOV V3.B16, V8.B16
-	VFMLA V26.S4, V2.S4, V8.S4
-	VMOV V4.B16, V10.B16
-	VFMLA V26.S4, V8.S4, V10.S4
-	VMOV V5.B16, V8.B16
-	VFMLA V26.S4, V10.S4, V8.S4
-	VMOV V6.B16, V10.B16
-	VFMLA V26.S4, V8.S4, V10.S4
-	VMOV V7.B16, V8.B16
-	VFMLA V26.S4, V10.S4, V8.S4
-	WORD $0x6e29dd1a // fmul v26.4s, v8.4s, v9.4s
-	VMOV V16.B16, V8.B16
-	VFMLA V25.S4, V15.S4, V8.S4
-	VMOV V17.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V18.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V19.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V20.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
+	VMOV V13.B16, V18.B16
+	VMOV V13.B16, V19.B16
+	VFMLA V0.S4, V12.S4, V18.S4
+	VFMLA V1.S4, V12.S4, V19.S4
+	VMOV V14.B16, V10.B16
+	VMOV V14.B16, V11.B16
+	VFMLA V0.S4, V18.S4, V10.S4
+	VFMLA V1.S4, V19.S4, V11.S4
+	VMOV V15.B16, V18.B16
+	VMOV V15.B16, V19.B16
+	VFMLA V0.S4, V10.S4, V18.S4
+	VFMLA V1.S4, V11.S4, V19.S4
+	VMOV V16.B16, V10.B16
+	VMOV V16.B16, V11.B16
+	VFMLA V0.S4, V18.S4, V10.S4
+	VFMLA V1.S4, V19.S4, V11.S4
+	VMOV V17.B16, V18.B16
+	VMOV V17.B16, V19.B16
+	VFMLA V0.S4, V10.S4, V18.S4
+	VFMLA V1.S4, V11.S4, V19.S4
+	WORD $0x6e28de52 // fmul v18.4s, v18.4s, v8.4s
+	WORD $0x6e29de73 // fmul v19.4s, v19.4s, v9.4s
 	VMOV V21.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V22.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
+	VMOV V21.B16, V11.B16
+	VFMLA V4.S4, V20.S4, V10.S4
+	VFMLA V5.S4, V20.S4, V11.S4
+	VMOV V22.B16, V0.B16
+	VMOV V22.B16, V1.B16
+	VFMLA V4.S4, V10.S4, V0.S4
+	VFMLA V5.S4, V11.S4, V1.S4
 	VMOV V23.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	WORD $0x6e2adf5a // fmul v26.4s, v26.4s, v10.4s
-	WORD $0x4ebad5da // fsub v26.4s, v14.4s, v26.4s
-	VAND V11.B16, V24.B16, V24.B16
-	VEOR V26.B16, V24.B16, V24.B16
-	WORD $0x4e2ed718 // fadd v24.4s, v24.4s, v14.4s
-	FMOVQ 0(R6), F25
-	WORD $0x6e39df18 // fmul v24.4s, v24.4s, v25.4s
-	FMOVQ F24, 0(R4)
-	FMOVQ 16(R5), F24
-	VORR V11.B16, V24.B16, V25.B16
-	WORD $0x4e2cf739 // fmax v25.4s, v25.4s, v12.4s
-	WORD $0x6e2ddf3a // fmul v26.4s, v25.4s, v13.4s
-	WORD $0x6e39df5a // fmul v26.4s, v26.4s, v25.4s
-	WORD $0x4e20f75a // fmax v26.4s, v26.4s, v0.4s
-	WORD $0x4e21d749 // fadd v9.4s, v26.4s, v1.4s
-	WORD $0x4ea1d528 // fsub v8.4s, v9.4s, v1.4s
-	WORD $0x4ea8d75a // fsub v26.4s, v26.4s, v8.4s
+	VMOV V23.B16, V11.B16
+	VFMLA V4.S4, V0.S4, V10.S4
+	VFMLA V5.S4, V1.S4, V11.S4
+	VMOV V24.B16, V0.B16
+	VMOV V24.B16, V1.B16
+	VFMLA V4.S4, V10.S4, V0.S4
+	VFMLA V5.S4, V11.S4, V1.S4
+	VMOV V25.B16, V10.B16
+	VMOV V25.B16, V11.B16
+	VFMLA V4.S4, V0.S4, V10.S4
+	VFMLA V5.S4, V1.S4, V11.S4
+	VMOV V26.B16, V0.B16
+	VMOV V26.B16, V1.B16
+	VFMLA V4.S4, V10.S4, V0.S4
+	VFMLA V5.S4, V11.S4, V1.S4
+	VMOV V27.B16, V10.B16
+	VMOV V27.B16, V11.B16
+	VFMLA V4.S4, V0.S4, V10.S4
+	VFMLA V5.S4, V1.S4, V11.S4
+	VMOV V28.B16, V0.B16
+	VMOV V28.B16, V1.B16
+	VFMLA V4.S4, V10.S4, V0.S4
+	VFMLA V5.S4, V11.S4, V1.S4
+	WORD $0x6e32dc00 // fmul v0.4s, v0.4s, v18.4s
+	WORD $0x6e33dc21 // fmul v1.4s, v1.4s, v19.4s
+	FLDPQ 0(R5), (F18, F19)
+	WORD $0x4ea0d7a0 // fsub v0.4s, v29.4s, v0.4s
+	WORD $0x4ea1d7a1 // fsub v1.4s, v29.4s, v1.4s
+	VAND V2.B16, V18.B16, V18.B16
+	VAND V2.B16, V19.B16, V19.B16
+	VEOR V0.B16, V18.B16, V18.B16
+	VEOR V1.B16, V19.B16, V19.B16
+	WORD $0x4e3dd652 // fadd v18.4s, v18.4s, v29.4s
+	WORD $0x4e3dd673 // fadd v19.4s, v19.4s, v29.4s
+	FLDPQ 0(R6), (F10, F11)
+	WORD $0x6e2ade52 // fmul v18.4s, v18.4s, v10.4s
+	WORD $0x6e2bde73 // fmul v19.4s, v19.4s, v11.4s
+	FSTPQ (F18, F19), 0(R4)
+	FLDPQ 32(R5), (F0, F1)
+	VORR V2.B16, V0.B16, V0.B16
+	VORR V2.B16, V1.B16, V1.B16
+	WORD $0x4e20f464 // fmax v4.4s, v3.4s, v0.4s
+	WORD $0x4e21f465 // fmax v5.4s, v3.4s, v1.4s
+	WORD $0x6e26dc80 // fmul v0.4s, v4.4s, v6.4s
+	WORD $0x6e26dca1 // fmul v1.4s, v5.4s, v6.4s
+	WORD $0x6e24dc00 // fmul v0.4s, v0.4s, v4.4s
+	WORD $0x6e25dc21 // fmul v1.4s, v1.4s, v5.4s
+	WORD $0x4e27d408 // fadd v8.4s, v0.4s, v7.4s
+	WORD $0x4e27d429 // fadd v9.4s, v1.4s, v7.4s
+	WORD $0x4ea7d512 // fsub v18.4s, v8.4s, v7.4s
+	WORD $0x4ea7d533 // fsub v19.4s, v9.4s, v7.4s
+	WORD $0x4eb2d400 // fsub v0.4s, v0.4s, v18.4s
+	WORD $0x4eb3d421 // fsub v1.4s, v1.4s, v19.4s
+	VSHL $23, V8.S4, V8.S4
 	VSHL $23, V9.S4, V9.S4
-	VMOV V3.B16, V8.B16
-	VFMLA V26.S4, V2.S4, V8.S4
-	VMOV V4.B16, V10.B16
-	VFMLA V26.S4, V8.S4, V10.S4
-	VMOV V5.B16, V8.B16
-	VFMLA V26.S4, V10.S4, V8.S4
-	VMOV V6.B16, V10.B16
-	VFMLA V26.S4, V8.S4, V10.S4
-	VMOV V7.B16, V8.B16
-	VFMLA V26.S4, V10.S4, V8.S4
-	WORD $0x6e29dd1a // fmul v26.4s, v8.4s, v9.4s
-	VMOV V16.B16, V8.B16
-	VFMLA V25.S4, V15.S4, V8.S4
+	VMOV V13.B16, V10.B16
+	VMOV V13.B16, V11.B16
+	VFMLA V0.S4, V12.S4, V10.S4
+	VFMLA V1.S4, V12.S4, V11.S4
+	VMOV V14.B16, V18.B16
+	VMOV V14.B16, V19.B16
+	VFMLA V0.S4, V10.S4, V18.S4
+	VFMLA V1.S4, V11.S4, V19.S4
+	VMOV V15.B16, V10.B16
+	VMOV V15.B16, V11.B16
+	VFMLA V0.S4, V18.S4, V10.S4
+	VFMLA V1.S4, V19.S4, V11.S4
+	VMOV V16.B16, V18.B16
+	VMOV V16.B16, V19.B16
+	VFMLA V0.S4, V10.S4, V18.S4
+	VFMLA V1.S4, V11.S4, V19.S4
 	VMOV V17.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V18.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V19.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V20.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V21.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V22.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V23.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	WORD $0x6e2adf5a // fmul v26.4s, v26.4s, v10.4s
-	WORD $0x4ebad5da // fsub v26.4s, v14.4s, v26.4s
-	VAND V11.B16, V24.B16, V24.B16
-	VEOR V26.B16, V24.B16, V24.B16
-	WORD $0x4e2ed718 // fadd v24.4s, v24.4s, v14.4s
-	FMOVQ 16(R6), F25
-	WORD $0x6e39df18 // fmul v24.4s, v24.4s, v25.4s
-	FMOVQ F24, 16(R4)
-	FMOVQ 32(R5), F24
-	VORR V11.B16, V24.B16, V25.B16
-	WORD $0x4e2cf739 // fmax v25.4s, v25.4s, v12.4s
-	WORD $0x6e2ddf3a // fmul v26.4s, v25.4s, v13.4s
-	WORD $0x6e39df5a // fmul v26.4s, v26.4s, v25.4s
-	WORD $0x4e20f75a // fmax v26.4s, v26.4s, v0.4s
-	WORD $0x4e21d749 // fadd v9.4s, v26.4s, v1.4s
-	WORD $0x4ea1d528 // fsub v8.4s, v9.4s, v1.4s
-	WORD $0x4ea8d75a // fsub v26.4s, v26.4s, v8.4s
-	VSHL $23, V9.S4, V9.S4
-	VMOV V3.B16, V8.B16
-	VFMLA V26.S4, V2.S4, V8.S4
-	VMOV V4.B16, V10.B16
-	VFMLA V26.S4, V8.S4, V10.S4
-	VMOV V5.B16, V8.B16
-	VFMLA V26.S4, V10.S4, V8.S4
-	VMOV V6.B16, V10.B16
-	VFMLA V26.S4, V8.S4, V10.S4
-	VMOV V7.B16, V8.B16
-	VFMLA V26.S4, V10.S4, V8.S4
-	WORD $0x6e29dd1a // fmul v26.4s, v8.4s, v9.4s
-	VMOV V16.B16, V8.B16
-	VFMLA V25.S4, V15.S4, V8.S4
-	VMOV V17.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V18.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V19.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V20.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V21.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V22.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V23.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	WORD $0x6e2adf5a // fmul v26.4s, v26.4s, v10.4s
-	WORD $0x4ebad5da // fsub v26.4s, v14.4s, v26.4s
-	VAND V11.B16, V24.B16, V24.B16
-	VEOR V26.B16, V24.B16, V24.B16
-	WORD $0x4e2ed718 // fadd v24.4s, v24.4s, v14.4s
-	FMOVQ 32(R6), F25
-	WORD $0x6e39df18 // fmul v24.4s, v24.4s, v25.4s
-	FMOVQ F24, 32(R4)
-	FMOVQ 48(R5), F24
-	VORR V11.B16, V24.B16, V25.B16
-	WORD $0x4e2cf739 // fmax v25.4s, v25.4s, v12.4s
-	WORD $0x6e2ddf3a // fmul v26.4s, v25.4s, v13.4s
-	WORD $0x6e39df5a // fmul v26.4s, v26.4s, v25.4s
-	WORD $0x4e20f75a // fmax v26.4s, v26.4s, v0.4s
-	WORD $0x4e21d749 // fadd v9.4s, v26.4s, v1.4s
-	WORD $0x4ea1d528 // fsub v8.4s, v9.4s, v1.4s
-	WORD $0x4ea8d75a // fsub v26.4s, v26.4s, v8.4s
-	VSHL $23, V9.S4, V9.S4
-	VMOV V3.B16, V8.B16
-	VFMLA V26.S4, V2.S4, V8.S4
-	VMOV V4.B16, V10.B16
-	VFMLA V26.S4, V8.S4, V10.S4
-	VMOV V5.B16, V8.B16
-	VFMLA V26.S4, V10.S4, V8.S4
-	VMOV V6.B16, V10.B16
-	VFMLA V26.S4, V8.S4, V10.S4
-	VMOV V7.B16, V8.B16
-	VFMLA V26.S4, V10.S4, V8.S4
-	WORD $0x6e29dd1a // fmul v26.4s, v8.4s, v9.4s
-	VMOV V16.B16, V8.B16
-	VFMLA V25.S4, V15.S4, V8.S4
-	VMOV V17.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V18.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V19.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V20.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V21.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	VMOV V22.B16, V8.B16
-	VFMLA V25.S4, V10.S4, V8.S4
-	VMOV V23.B16, V10.B16
-	VFMLA V25.S4, V8.S4, V10.S4
-	WORD $0x6e2adf5a // fmul v26.4s, v26.4s, v10.4s
-	WORD $0x4ebad5da // fsub v26.4s, v14.4s, v26.4s
-	VAND V11.B16, V24.B16, V24.B16
-	VEOR V26.B16, V24.B16, V24.B16
-	WORD $0x4e2ed718 // fadd v24.4s, v24.4s, v14.4s
-	FMOVQ 48(R6), F25
-	WORD $0x6e39df18 // fmul v24.4s, v24.4s, v25.4s
-	FMOVQ F24, 48(R4)
+	VMOV V17.B16, V11.B16
+	VFMLA V0.S4, V18.S4, V10.S4
+	VFMLA V1.S4, V19.S4, V11.S4
+	WORD $0x6e28dd4a // fmul v10.4s, v10.4s, v8.4s
+	WORD $0x6e29dd6b // fmul v11.4s, v11.4s, v9.4s
+	VMOV V21.B16, V18.B16
+	VMOV V21.B16, V19.B16
+	VFMLA V4.S4, V20.S4, V18.S4
+	VFMLA V5.S4, V20.S4, V19.S4
+	VMOV V22.B16, V0.B16
+	VMOV V22.B16, V1.B16
+	VFMLA V4.S4, V18.S4, V0.S4
+	VFMLA V5.S4, V19.S4, V1.S4
+	VMOV V23.B16, V18.B16
+	VMOV V23.B16, V19.B16
+	VFMLA V4.S4, V0.S4, V18.S4
+	VFMLA V5.S4, V1.S4, V19.S4
+	VMOV V24.B16, V0.B16
+	VMOV V24.B16, V1.B16
+	VFMLA V4.S4, V18.S4, V0.S4
+	VFMLA V5.S4, V19.S4, V1.S4
+	VMOV V25.B16, V18.B16
+	VMOV V25.B16, V19.B16
+	VFMLA V4.S4, V0.S4, V18.S4
+	VFMLA V5.S4, V1.S4, V19.S4
+	VMOV V26.B16, V0.B16
+	VMOV V26.B16, V1.B16
+	VFMLA V4.S4, V18.S4, V0.S4
+	VFMLA V5.S4, V19.S4, V1.S4
+	VMOV V27.B16, V18.B16
+	VMOV V27.B16, V19.B16
+	VFMLA V4.S4, V0.S4, V18.S4
+	VFMLA V5.S4, V1.S4, V19.S4
+	VMOV V28.B16, V0.B16
+	VMOV V28.B16, V1.B16
+	VFMLA V4.S4, V18.S4, V0.S4
+	VFMLA V5.S4, V19.S4, V1.S4
+	WORD $0x6e2adc00 // fmul v0.4s, v0.4s, v10.4s
+	WORD $0x6e2bdc21 // fmul v1.4s, v1.4s, v11.4s
+	FLDPQ 32(R5), (F10, F11)
+	WORD $0x4ea0d7a0 // fsub v0.4s, v29.4s, v0.4s
+	WORD $0x4ea1d7a1 // fsub v1.4s, v29.4s, v1.4s
+	VAND V2.B16, V10.B16, V10.B16
+	VAND V2.B16, V11.B16, V11.B16
+	VEOR V0.B16, V10.B16, V10.B16
+	VEOR V1.B16, V11.B16, V11.B16
+	WORD $0x4e3dd54a // fadd v10.4s, v10.4s, v29.4s
+	WORD $0x4e3dd56b // fadd v11.4s, v11.4s, v29.4s
+	FLDPQ 32(R6), (F18, F19)
+	WORD $0x6e32dd4a // fmul v10.4s, v10.4s, v18.4s
+	WORD $0x6e33dd6b // fmul v11.4s, v11.4s, v19.4s
+	FSTPQ (F10, F11), 32(R4)
 	ADD $64, R4
 	ADD $64, R5
 	ADD $64, R6
@@ -6988,12 +6977,12 @@ next:
 	WORD $0x4e29d421 // fadd v1.4s, v1.4s, v9.4s
 	WORD $0x4e2ad442 // fadd v2.4s, v2.4s, v10.4s
 	WORD $0x4e2bd463 // fadd v3.4s, v3.4s, v11.4s
-	FLDPQ 0(R13), (F4, F5)
-	FLDPQ 32(R13), (F6, F7)
-	WORD $0x4e20d480 // fadd v0.4s, v4.4s, v0.4s
-	WORD $0x4e21d4a1 // fadd v1.4s, v5.4s, v1.4s
-	WORD $0x4e22d4c2 // fadd v2.4s, v6.4s, v2.4s
-	WORD $0x4e23d4e3 // fadd v3.4s, v7.4s, v3.4s
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	WORD $0x4e30d400 // fadd v0.4s, v0.4s, v16.4s
+	WORD $0x4e31d421 // fadd v1.4s, v1.4s, v17.4s
+	WORD $0x4e32d442 // fadd v2.4s, v2.4s, v18.4s
+	WORD $0x4e33d463 // fadd v3.4s, v3.4s, v19.4s
 	FSTPQ (F0, F1), 0(R13)
 	FSTPQ (F2, F3), 32(R13)
 	ADD $64, R13
@@ -7020,6 +7009,8 @@ pass:
 	MOVD planeArgs_y(R0), R3
 	ADD R15, R3
 	MOVD planeArgs_rows(R0), R12
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
 	VEOR V0.B16, V0.B16, V0.B16
 	VEOR V1.B16, V1.B16, V1.B16
 	VEOR V2.B16, V2.B16, V2.B16
@@ -7036,8 +7027,6 @@ pass:
 	VEOR V13.B16, V13.B16, V13.B16
 	VEOR V14.B16, V14.B16, V14.B16
 	VEOR V15.B16, V15.B16, V15.B16
-	FLDPQ 0(R13), (F16, F17)
-	FLDPQ 32(R13), (F18, F19)
 
 row:
 	MOVD planeArgs_cols(R0), R14
@@ -7150,12 +7139,12 @@ next:
 	WORD $0x4e29d421 // fadd v1.4s, v1.4s, v9.4s
 	WORD $0x4e2ad442 // fadd v2.4s, v2.4s, v10.4s
 	WORD $0x4e2bd463 // fadd v3.4s, v3.4s, v11.4s
-	FLDPQ 64(R13), (F4, F5)
-	FLDPQ 96(R13), (F6, F7)
-	WORD $0x4e20d480 // fadd v0.4s, v4.4s, v0.4s
-	WORD $0x4e21d4a1 // fadd v1.4s, v5.4s, v1.4s
-	WORD $0x4e22d4c2 // fadd v2.4s, v6.4s, v2.4s
-	WORD $0x4e23d4e3 // fadd v3.4s, v7.4s, v3.4s
+	FLDPQ 64(R13), (F24, F25)
+	FLDPQ 96(R13), (F26, F27)
+	WORD $0x4e38d400 // fadd v0.4s, v0.4s, v24.4s
+	WORD $0x4e39d421 // fadd v1.4s, v1.4s, v25.4s
+	WORD $0x4e3ad442 // fadd v2.4s, v2.4s, v26.4s
+	WORD $0x4e3bd463 // fadd v3.4s, v3.4s, v27.4s
 	FSTPQ (F0, F1), 64(R13)
 	FSTPQ (F2, F3), 96(R13)
 	ADD $64, R13
@@ -7324,12 +7313,12 @@ next:
 	WORD $0x4e29d421 // fadd v1.4s, v1.4s, v9.4s
 	WORD $0x4e2ad442 // fadd v2.4s, v2.4s, v10.4s
 	WORD $0x4e2bd463 // fadd v3.4s, v3.4s, v11.4s
-	FLDPQ 0(R13), (F4, F5)
-	FLDPQ 32(R13), (F6, F7)
-	WORD $0x4e20d480 // fadd v0.4s, v4.4s, v0.4s
-	WORD $0x4e21d4a1 // fadd v1.4s, v5.4s, v1.4s
-	WORD $0x4e22d4c2 // fadd v2.4s, v6.4s, v2.4s
-	WORD $0x4e23d4e3 // fadd v3.4s, v7.4s, v3.4s
+	FLDPQ 0(R13), (F20, F21)
+	FLDPQ 32(R13), (F22, F23)
+	WORD $0x4e34d400 // fadd v0.4s, v0.4s, v20.4s
+	WORD $0x4e35d421 // fadd v1.4s, v1.4s, v21.4s
+	WORD $0x4e36d442 // fadd v2.4s, v2.4s, v22.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
 	FSTPQ (F0, F1), 0(R13)
 	FSTPQ (F2, F3), 32(R13)
 	ADD $64, R13
@@ -7356,6 +7345,8 @@ pass:
 	MOVD planeArgs_y(R0), R3
 	ADD R15, R3
 	MOVD planeArgs_rows(R0), R12
+	FLDPQ 0(R13), (F18, F19)
+	FLDPQ 192(R13), (F20, F21)
 	VEOR V0.B16, V0.B16, V0.B16
 	VEOR V1.B16, V1.B16, V1.B16
 	VEOR V2.B16, V2.B16, V2.B16
@@ -7372,8 +7363,6 @@ pass:
 	VEOR V13.B16, V13.B16, V13.B16
 	VEOR V14.B16, V14.B16, V14.B16
 	VEOR V15.B16, V15.B16, V15.B16
-	FLDPQ 0(R13), (F16, F17)
-	FLDPQ 192(R13), (F18, F19)
 
 row:
 	MOVD planeArgs_cols(R0), R14
@@ -7384,46 +7373,46 @@ row:
 	BLT tail
 
 main:
-	FLDPQ 0(R5), (F20, F21)
+	FLDPQ 0(R5), (F16, F17)
+	WORD $0x4eb2d610 // fsub v16.4s, v16.4s, v18.4s
+	WORD $0x4eb3d631 // fsub v17.4s, v17.4s, v19.4s
+	WORD $0x6e34de10 // fmul v16.4s, v16.4s, v20.4s
+	WORD $0x6e35de31 // fmul v17.4s, v17.4s, v21.4s
 	FLDPQ 0(R6), (F22, F23)
-	WORD $0x4eb0d694 // fsub v20.4s, v20.4s, v16.4s
-	WORD $0x4eb1d6b5 // fsub v21.4s, v21.4s, v17.4s
-	WORD $0x6e32de94 // fmul v20.4s, v20.4s, v18.4s
-	WORD $0x6e33deb5 // fmul v21.4s, v21.4s, v19.4s
 	WORD $0x4e36d400 // fadd v0.4s, v0.4s, v22.4s
 	WORD $0x4e37d421 // fadd v1.4s, v1.4s, v23.4s
-	VFMLA V20.S4, V22.S4, V8.S4
-	VFMLA V21.S4, V23.S4, V9.S4
-	FLDPQ 64(R5), (F20, F21)
+	VFMLA V22.S4, V16.S4, V8.S4
+	VFMLA V23.S4, V17.S4, V9.S4
+	FLDPQ 64(R5), (F16, F17)
+	WORD $0x4eb2d610 // fsub v16.4s, v16.4s, v18.4s
+	WORD $0x4eb3d631 // fsub v17.4s, v17.4s, v19.4s
+	WORD $0x6e34de10 // fmul v16.4s, v16.4s, v20.4s
+	WORD $0x6e35de31 // fmul v17.4s, v17.4s, v21.4s
 	FLDPQ 64(R6), (F22, F23)
-	WORD $0x4eb0d694 // fsub v20.4s, v20.4s, v16.4s
-	WORD $0x4eb1d6b5 // fsub v21.4s, v21.4s, v17.4s
-	WORD $0x6e32de94 // fmul v20.4s, v20.4s, v18.4s
-	WORD $0x6e33deb5 // fmul v21.4s, v21.4s, v19.4s
 	WORD $0x4e36d442 // fadd v2.4s, v2.4s, v22.4s
 	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
-	VFMLA V20.S4, V22.S4, V10.S4
-	VFMLA V21.S4, V23.S4, V11.S4
-	FLDPQ 128(R5), (F20, F21)
+	VFMLA V22.S4, V16.S4, V10.S4
+	VFMLA V23.S4, V17.S4, V11.S4
+	FLDPQ 128(R5), (F16, F17)
+	WORD $0x4eb2d610 // fsub v16.4s, v16.4s, v18.4s
+	WORD $0x4eb3d631 // fsub v17.4s, v17.4s, v19.4s
+	WORD $0x6e34de10 // fmul v16.4s, v16.4s, v20.4s
+	WORD $0x6e35de31 // fmul v17.4s, v17.4s, v21.4s
 	FLDPQ 128(R6), (F22, F23)
-	WORD $0x4eb0d694 // fsub v20.4s, v20.4s, v16.4s
-	WORD $0x4eb1d6b5 // fsub v21.4s, v21.4s, v17.4s
-	WORD $0x6e32de94 // fmul v20.4s, v20.4s, v18.4s
-	WORD $0x6e33deb5 // fmul v21.4s, v21.4s, v19.4s
 	WORD $0x4e36d484 // fadd v4.4s, v4.4s, v22.4s
 	WORD $0x4e37d4a5 // fadd v5.4s, v5.4s, v23.4s
-	VFMLA V20.S4, V22.S4, V12.S4
-	VFMLA V21.S4, V23.S4, V13.S4
-	FLDPQ 192(R5), (F20, F21)
+	VFMLA V22.S4, V16.S4, V12.S4
+	VFMLA V23.S4, V17.S4, V13.S4
+	FLDPQ 192(R5), (F16, F17)
+	WORD $0x4eb2d610 // fsub v16.4s, v16.4s, v18.4s
+	WORD $0x4eb3d631 // fsub v17.4s, v17.4s, v19.4s
+	WORD $0x6e34de10 // fmul v16.4s, v16.4s, v20.4s
+	WORD $0x6e35de31 // fmul v17.4s, v17.4s, v21.4s
 	FLDPQ 192(R6), (F22, F23)
-	WORD $0x4eb0d694 // fsub v20.4s, v20.4s, v16.4s
-	WORD $0x4eb1d6b5 // fsub v21.4s, v21.4s, v17.4s
-	WORD $0x6e32de94 // fmul v20.4s, v20.4s, v18.4s
-	WORD $0x6e33deb5 // fmul v21.4s, v21.4s, v19.4s
 	WORD $0x4e36d4c6 // fadd v6.4s, v6.4s, v22.4s
 	WORD $0x4e37d4e7 // fadd v7.4s, v7.4s, v23.4s
-	VFMLA V20.S4, V22.S4, V14.S4
-	VFMLA V21.S4, V23.S4, V15.S4
+	VFMLA V22.S4, V16.S4, V14.S4
+	VFMLA V23.S4, V17.S4, V15.S4
 	ADD $256, R4
 	ADD $256, R5
 	ADD $256, R6
@@ -7433,40 +7422,40 @@ main:
 tail:
 	ADDS $4, R14, R14
 	BEQ next
-	FLDPQ 0(R5), (F20, F21)
+	FLDPQ 0(R5), (F16, F17)
+	WORD $0x4eb2d610 // fsub v16.4s, v16.4s, v18.4s
+	WORD $0x4eb3d631 // fsub v17.4s, v17.4s, v19.4s
+	WORD $0x6e34de10 // fmul v16.4s, v16.4s, v20.4s
+	WORD $0x6e35de31 // fmul v17.4s, v17.4s, v21.4s
 	FLDPQ 0(R6), (F22, F23)
-	WORD $0x4eb0d694 // fsub v20.4s, v20.4s, v16.4s
-	WORD $0x4eb1d6b5 // fsub v21.4s, v21.4s, v17.4s
-	WORD $0x6e32de94 // fmul v20.4s, v20.4s, v18.4s
-	WORD $0x6e33deb5 // fmul v21.4s, v21.4s, v19.4s
 	WORD $0x4e36d400 // fadd v0.4s, v0.4s, v22.4s
 	WORD $0x4e37d421 // fadd v1.4s, v1.4s, v23.4s
-	VFMLA V20.S4, V22.S4, V8.S4
-	VFMLA V21.S4, V23.S4, V9.S4
+	VFMLA V22.S4, V16.S4, V8.S4
+	VFMLA V23.S4, V17.S4, V9.S4
 	SUBS $1, R14, R14
 	BEQ next
-	FLDPQ 64(R5), (F20, F21)
+	FLDPQ 64(R5), (F16, F17)
+	WORD $0x4eb2d610 // fsub v16.4s, v16.4s, v18.4s
+	WORD $0x4eb3d631 // fsub v17.4s, v17.4s, v19.4s
+	WORD $0x6e34de10 // fmul v16.4s, v16.4s, v20.4s
+	WORD $0x6e35de31 // fmul v17.4s, v17.4s, v21.4s
 	FLDPQ 64(R6), (F22, F23)
-	WORD $0x4eb0d694 // fsub v20.4s, v20.4s, v16.4s
-	WORD $0x4eb1d6b5 // fsub v21.4s, v21.4s, v17.4s
-	WORD $0x6e32de94 // fmul v20.4s, v20.4s, v18.4s
-	WORD $0x6e33deb5 // fmul v21.4s, v21.4s, v19.4s
 	WORD $0x4e36d442 // fadd v2.4s, v2.4s, v22.4s
 	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
-	VFMLA V20.S4, V22.S4, V10.S4
-	VFMLA V21.S4, V23.S4, V11.S4
+	VFMLA V22.S4, V16.S4, V10.S4
+	VFMLA V23.S4, V17.S4, V11.S4
 	SUBS $1, R14, R14
 	BEQ next
-	FLDPQ 128(R5), (F20, F21)
+	FLDPQ 128(R5), (F16, F17)
+	WORD $0x4eb2d610 // fsub v16.4s, v16.4s, v18.4s
+	WORD $0x4eb3d631 // fsub v17.4s, v17.4s, v19.4s
+	WORD $0x6e34de10 // fmul v16.4s, v16.4s, v20.4s
+	WORD $0x6e35de31 // fmul v17.4s, v17.4s, v21.4s
 	FLDPQ 128(R6), (F22, F23)
-	WORD $0x4eb0d694 // fsub v20.4s, v20.4s, v16.4s
-	WORD $0x4eb1d6b5 // fsub v21.4s, v21.4s, v17.4s
-	WORD $0x6e32de94 // fmul v20.4s, v20.4s, v18.4s
-	WORD $0x6e33deb5 // fmul v21.4s, v21.4s, v19.4s
 	WORD $0x4e36d484 // fadd v4.4s, v4.4s, v22.4s
 	WORD $0x4e37d4a5 // fadd v5.4s, v5.4s, v23.4s
-	VFMLA V20.S4, V22.S4, V12.S4
-	VFMLA V21.S4, V23.S4, V13.S4
+	VFMLA V22.S4, V16.S4, V12.S4
+	VFMLA V23.S4, V17.S4, V13.S4
 
 next:
 	ADD R9, R1
@@ -7480,9 +7469,9 @@ next:
 	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
 	WORD $0x4e24d400 // fadd v0.4s, v0.4s, v4.4s
 	WORD $0x4e25d421 // fadd v1.4s, v1.4s, v5.4s
-	FLDPQ 256(R13), (F2, F3)
-	WORD $0x4e20d440 // fadd v0.4s, v2.4s, v0.4s
-	WORD $0x4e21d461 // fadd v1.4s, v3.4s, v1.4s
+	FLDPQ 256(R13), (F24, F25)
+	WORD $0x4e38d400 // fadd v0.4s, v0.4s, v24.4s
+	WORD $0x4e39d421 // fadd v1.4s, v1.4s, v25.4s
 	FSTPQ (F0, F1), 256(R13)
 	WORD $0x4e2ad508 // fadd v8.4s, v8.4s, v10.4s
 	WORD $0x4e2bd529 // fadd v9.4s, v9.4s, v11.4s
@@ -7490,9 +7479,9 @@ next:
 	WORD $0x4e2fd5ad // fadd v13.4s, v13.4s, v15.4s
 	WORD $0x4e2cd508 // fadd v8.4s, v8.4s, v12.4s
 	WORD $0x4e2dd529 // fadd v9.4s, v9.4s, v13.4s
-	FLDPQ 320(R13), (F10, F11)
-	WORD $0x4e28d548 // fadd v8.4s, v10.4s, v8.4s
-	WORD $0x4e29d569 // fadd v9.4s, v11.4s, v9.4s
+	FLDPQ 320(R13), (F24, F25)
+	WORD $0x4e38d508 // fadd v8.4s, v8.4s, v24.4s
+	WORD $0x4e39d529 // fadd v9.4s, v9.4s, v25.4s
 	FSTPQ (F8, F9), 320(R13)
 	ADD $32, R13
 	ADD $32, R15
@@ -8411,102 +8400,103 @@ TEXT softmaxNEON<>(SB), NOSPLIT, $0-0
 	MOVD $2, R15
 
 half:
-	MOVD $0xc2c80000, R26 // -100
-	VDUP R26, V0.S4
-	MOVD $0x4b40007f, R26 // 1.2583039e+07
-	VDUP R26, V1.S4
-	MOVD $0x3aaddd0a, R26 // 0.0013264727
-	VDUP R26, V2.S4
-	MOVD $0x3c1e7544, R26 // 0.009671513
-	VDUP R26, V3.S4
-	MOVD $0x3d635ba9, R26 // 0.055507336
-	VDUP R26, V4.S4
-	MOVD $0x3e75fcde, R26 // 0.24022242
-	VDUP R26, V5.S4
-	MOVD $0x3f317215, R26 // 0.693147
-	VDUP R26, V6.S4
-	MOVD $0x3f800000, R26 // 1
-	VDUP R26, V7.S4
-	FLDPQ 0(R13), (F14, F15)
+	FLDPQ 0(R13), (F0, F1)
 	MOVD $0xff800000, R26 // -Inf
-	VDUP R26, V16.S4
-	VDUP R26, V17.S4
+	VDUP R26, V4.S4
+	MOVD $0xc2c80000, R26 // -100
+	VDUP R26, V13.S4
+	MOVD $0x4b40007f, R26 // 1.2583039e+07
+	VDUP R26, V14.S4
+	MOVD $0x3aaddd0a, R26 // 0.0013264727
+	VDUP R26, V19.S4
+	MOVD $0x3c1e7544, R26 // 0.009671513
+	VDUP R26, V20.S4
+	MOVD $0x3d635ba9, R26 // 0.055507336
+	VDUP R26, V21.S4
+	MOVD $0x3e75fcde, R26 // 0.24022242
+	VDUP R26, V22.S4
+	MOVD $0x3f317215, R26 // 0.693147
+	VDUP R26, V23.S4
+	MOVD $0x3f800000, R26 // 1
+	VDUP R26, V24.S4
+	VEOR V2.B16, V2.B16, V2.B16
+	VEOR V3.B16, V3.B16, V3.B16
+	VMOV V4.B16, V5.B16
+	VMOV V4.B16, V6.B16
 	MOVD R1, R4
 	MOVD R2, R5
 	MOVD planeArgs_cols(R0), R14
 
 maximum:
-	FLDPQ 0(R4), (F20, F21)
-	WORD $0x6eb4e60c // fcmgt v12.4s, v16.4s, v20.4s
-	WORD $0x6eb5e62d // fcmgt v13.4s, v17.4s, v21.4s
-	VBIF V12.B16, V20.B16, V16.B16
-	VBIF V13.B16, V21.B16, V17.B16
+	FLDPQ 0(R4), (F7, F8)
+	WORD $0x6ea7e4a9 // fcmgt v9.4s, v5.4s, v7.4s
+	WORD $0x6ea8e4ca // fcmgt v10.4s, v6.4s, v8.4s
+	VBIF V9.B16, V7.B16, V5.B16
+	VBIF V10.B16, V8.B16, V6.B16
 	ADD $64, R4
 	ADD $64, R5
 	SUBS $1, R14, R14
 	BNE maximum
-	VEOR V18.B16, V18.B16, V18.B16
-	VEOR V19.B16, V19.B16, V19.B16
 	MOVD R1, R4
 	MOVD R2, R5
 	MOVD planeArgs_cols(R0), R14
 
 exponential:
-	FLDPQ 0(R4), (F20, F21)
-	WORD $0x4eb0d694 // fsub v20.4s, v20.4s, v16.4s
-	WORD $0x4eb1d6b5 // fsub v21.4s, v21.4s, v17.4s
-	WORD $0x6e2ede94 // fmul v20.4s, v20.4s, v14.4s
-	WORD $0x6e2fdeb5 // fmul v21.4s, v21.4s, v15.4s
-	WORD $0x4e20f694 // fmax v20.4s, v20.4s, v0.4s
-	WORD $0x4e20f6b5 // fmax v21.4s, v21.4s, v0.4s
-	WORD $0x4e21d68a // fadd v10.4s, v20.4s, v1.4s
-	WORD $0x4e21d6ab // fadd v11.4s, v21.4s, v1.4s
-	WORD $0x4ea1d548 // fsub v8.4s, v10.4s, v1.4s
-	WORD $0x4ea1d569 // fsub v9.4s, v11.4s, v1.4s
-	WORD $0x4ea8d694 // fsub v20.4s, v20.4s, v8.4s
-	WORD $0x4ea9d6b5 // fsub v21.4s, v21.4s, v9.4s
-	VSHL $23, V10.S4, V10.S4
-	VSHL $23, V11.S4, V11.S4
-	VMOV V3.B16, V8.B16
-	VMOV V3.B16, V9.B16
-	VFMLA V20.S4, V2.S4, V8.S4
-	VFMLA V21.S4, V2.S4, V9.S4
-	VMOV V4.B16, V12.B16
-	VMOV V4.B16, V13.B16
-	VFMLA V20.S4, V8.S4, V12.S4
-	VFMLA V21.S4, V9.S4, V13.S4
-	VMOV V5.B16, V8.B16
-	VMOV V5.B16, V9.B16
-	VFMLA V20.S4, V12.S4, V8.S4
-	VFMLA V21.S4, V13.S4, V9.S4
-	VMOV V6.B16, V12.B16
-	VMOV V6.B16, V13.B16
-	VFMLA V20.S4, V8.S4, V12.S4
-	VFMLA V21.S4, V9.S4, V13.S4
-	VMOV V7.B16, V8.B16
-	VMOV V7.B16, V9.B16
-	VFMLA V20.S4, V12.S4, V8.S4
-	VFMLA V21.S4, V13.S4, V9.S4
-	WORD $0x6e2add14 // fmul v20.4s, v8.4s, v10.4s
-	WORD $0x6e2bdd35 // fmul v21.4s, v9.4s, v11.4s
-	WORD $0x4e34d652 // fadd v18.4s, v18.4s, v20.4s
-	WORD $0x4e35d673 // fadd v19.4s, v19.4s, v21.4s
-	FSTPQ (F20, F21), 0(R4)
+	FLDPQ 0(R4), (F11, F12)
+	WORD $0x4ea5d56b // fsub v11.4s, v11.4s, v5.4s
+	WORD $0x4ea6d58c // fsub v12.4s, v12.4s, v6.4s
+	WORD $0x6e20dd6b // fmul v11.4s, v11.4s, v0.4s
+	WORD $0x6e21dd8c // fmul v12.4s, v12.4s, v1.4s
+	WORD $0x4e2bf5ab // fmax v11.4s, v13.4s, v11.4s
+	WORD $0x4e2cf5ac // fmax v12.4s, v13.4s, v12.4s
+	WORD $0x4e2ed56f // fadd v15.4s, v11.4s, v14.4s
+	WORD $0x4e2ed590 // fadd v16.4s, v12.4s, v14.4s
+	WORD $0x4eaed5f1 // fsub v17.4s, v15.4s, v14.4s
+	WORD $0x4eaed612 // fsub v18.4s, v16.4s, v14.4s
+	WORD $0x4eb1d56b // fsub v11.4s, v11.4s, v17.4s
+	WORD $0x4eb2d58c // fsub v12.4s, v12.4s, v18.4s
+	VSHL $23, V15.S4, V15.S4
+	VSHL $23, V16.S4, V16.S4
+	VMOV V20.B16, V7.B16
+	VMOV V20.B16, V8.B16
+	VFMLA V11.S4, V19.S4, V7.S4
+	VFMLA V12.S4, V19.S4, V8.S4
+	VMOV V21.B16, V17.B16
+	VMOV V21.B16, V18.B16
+	VFMLA V11.S4, V7.S4, V17.S4
+	VFMLA V12.S4, V8.S4, V18.S4
+	VMOV V22.B16, V7.B16
+	VMOV V22.B16, V8.B16
+	VFMLA V11.S4, V17.S4, V7.S4
+	VFMLA V12.S4, V18.S4, V8.S4
+	VMOV V23.B16, V17.B16
+	VMOV V23.B16, V18.B16
+	VFMLA V11.S4, V7.S4, V17.S4
+	VFMLA V12.S4, V8.S4, V18.S4
+	VMOV V24.B16, V7.B16
+	VMOV V24.B16, V8.B16
+	VFMLA V11.S4, V17.S4, V7.S4
+	VFMLA V12.S4, V18.S4, V8.S4
+	WORD $0x6e27ddeb // fmul v11.4s, v15.4s, v7.4s
+	WORD $0x6e28de0c // fmul v12.4s, v16.4s, v8.4s
+	WORD $0x4e2bd442 // fadd v2.4s, v2.4s, v11.4s
+	WORD $0x4e2cd463 // fadd v3.4s, v3.4s, v12.4s
+	FSTPQ (F11, F12), 0(R4)
 	ADD $64, R4
 	ADD $64, R5
 	SUBS $1, R14, R14
 	BNE exponential
-	WORD $0x6e32fcf2 // fdiv v18.4s, v7.4s, v18.4s
-	WORD $0x6e33fcf3 // fdiv v19.4s, v7.4s, v19.4s
+	WORD $0x6e22ff02 // fdiv v2.4s, v24.4s, v2.4s
+	WORD $0x6e23ff03 // fdiv v3.4s, v24.4s, v3.4s
 	MOVD R1, R4
 	MOVD R2, R5
 	MOVD planeArgs_cols(R0), R14
 
 quotient:
-	FLDPQ 0(R4), (F20, F21)
-	WORD $0x6e32de94 // fmul v20.4s, v20.4s, v18.4s
-	WORD $0x6e33deb5 // fmul v21.4s, v21.4s, v19.4s
-	FSTPQ (F20, F21), 0(R4)
+	FLDPQ 0(R4), (F11, F12)
+	WORD $0x6e2bdc4b // fmul v11.4s, v2.4s, v11.4s
+	WORD $0x6e2cdc6c // fmul v12.4s, v3.4s, v12.4s
+	FSTPQ (F11, F12), 0(R4)
 	ADD $64, R4
 	ADD $64, R5
 	SUBS $1, R14, R14
@@ -8533,8 +8523,8 @@ half:
 	MOVD planeArgs_cols(R0), R14
 
 dot:
-	FLDPQ 0(R4), (F6, F7)
 	FLDPQ 0(R5), (F4, F5)
+	FLDPQ 0(R4), (F6, F7)
 	VFMLA V6.S4, V4.S4, V2.S4
 	VFMLA V7.S4, V5.S4, V3.S4
 	ADD $64, R4
@@ -8546,15 +8536,15 @@ dot:
 	MOVD planeArgs_cols(R0), R14
 
 gradient:
-	FLDPQ 0(R4), (F6, F7)
-	FLDPQ 0(R5), (F4, F5)
-	WORD $0x4ea2d4c6 // fsub v6.4s, v6.4s, v2.4s
-	WORD $0x4ea3d4e7 // fsub v7.4s, v7.4s, v3.4s
-	WORD $0x6e26dc86 // fmul v6.4s, v4.4s, v6.4s
-	WORD $0x6e27dca7 // fmul v7.4s, v5.4s, v7.4s
-	WORD $0x6e20dcc6 // fmul v6.4s, v6.4s, v0.4s
-	WORD $0x6e21dce7 // fmul v7.4s, v7.4s, v1.4s
-	FSTPQ (F6, F7), 0(R4)
+	FLDPQ 0(R4), (F4, F5)
+	WORD $0x4ea2d484 // fsub v4.4s, v4.4s, v2.4s
+	WORD $0x4ea3d4a5 // fsub v5.4s, v5.4s, v3.4s
+	FLDPQ 0(R5), (F6, F7)
+	WORD $0x6e26dc84 // fmul v4.4s, v4.4s, v6.4s
+	WORD $0x6e27dca5 // fmul v5.4s, v5.4s, v7.4s
+	WORD $0x6e20dc84 // fmul v4.4s, v4.4s, v0.4s
+	WORD $0x6e21dca5 // fmul v5.4s, v5.4s, v1.4s
+	FSTPQ (F4, F5), 0(R4)
 	ADD $64, R4
 	ADD $64, R5
 	SUBS $1, R14, R14
@@ -26797,12 +26787,12 @@ loop:
 	WORD $0x6e28dc84 // fmul v4.4s, v4.4s, v8.4s
 	FSTPQ (F1, F2), 0(R1)
 	FSTPQ (F3, F4), 32(R1)
-	WORD $0x4e601c25 // bic v5.16b, v1.16b, v0.16b
-	WORD $0x4e601c46 // bic v6.16b, v2.16b, v0.16b
-	WORD $0x4e601c67 // bic v7.16b, v3.16b, v0.16b
-	WORD $0x4e601c88 // bic v8.16b, v4.16b, v0.16b
-	FSTPQ (F5, F6), 0(R2)
-	FSTPQ (F7, F8), 32(R2)
+	WORD $0x4e601c29 // bic v9.16b, v1.16b, v0.16b
+	WORD $0x4e601c4a // bic v10.16b, v2.16b, v0.16b
+	WORD $0x4e601c6b // bic v11.16b, v3.16b, v0.16b
+	WORD $0x4e601c8c // bic v12.16b, v4.16b, v0.16b
+	FSTPQ (F9, F10), 0(R2)
+	FSTPQ (F11, F12), 32(R2)
 	ADD $64, R1
 	ADD $64, R2
 	ADD $64, R3
@@ -26838,12 +26828,12 @@ loop:
 	VEOR V11.B16, V7.B16, V7.B16
 	VEOR V12.B16, V8.B16, V8.B16
 	VEOR V13.B16, V9.B16, V9.B16
-	FLDPQ 0(R1), (F10, F11)
-	FLDPQ 32(R1), (F12, F13)
-	WORD $0x4e2ad4c6 // fadd v6.4s, v6.4s, v10.4s
-	WORD $0x4e2bd4e7 // fadd v7.4s, v7.4s, v11.4s
-	WORD $0x4e2cd508 // fadd v8.4s, v8.4s, v12.4s
-	WORD $0x4e2dd529 // fadd v9.4s, v9.4s, v13.4s
+	FLDPQ 0(R1), (F14, F15)
+	FLDPQ 32(R1), (F16, F17)
+	WORD $0x4e2ed4c6 // fadd v6.4s, v6.4s, v14.4s
+	WORD $0x4e2fd4e7 // fadd v7.4s, v7.4s, v15.4s
+	WORD $0x4e30d508 // fadd v8.4s, v8.4s, v16.4s
+	WORD $0x4e31d529 // fadd v9.4s, v9.4s, v17.4s
 	FSTPQ (F6, F7), 0(R1)
 	FSTPQ (F8, F9), 32(R1)
 	WORD $0x6e22dcca // fmul v10.4s, v6.4s, v2.4s
@@ -26883,18 +26873,18 @@ loop:
 	WORD $0x6e25dc21 // fmul v1.4s, v1.4s, v5.4s
 	WORD $0x6e26dc42 // fmul v2.4s, v2.4s, v6.4s
 	WORD $0x6e27dc63 // fmul v3.4s, v3.4s, v7.4s
-	FLDPQ 0(R3), (F4, F5)
-	FLDPQ 32(R3), (F6, F7)
-	FLDPQ 0(R4), (F8, F9)
-	FLDPQ 32(R4), (F10, F11)
-	WORD $0x6e28dc84 // fmul v4.4s, v4.4s, v8.4s
-	WORD $0x6e29dca5 // fmul v5.4s, v5.4s, v9.4s
-	WORD $0x6e2adcc6 // fmul v6.4s, v6.4s, v10.4s
-	WORD $0x6e2bdce7 // fmul v7.4s, v7.4s, v11.4s
-	WORD $0x4e24d400 // fadd v0.4s, v0.4s, v4.4s
-	WORD $0x4e25d421 // fadd v1.4s, v1.4s, v5.4s
-	WORD $0x4e26d442 // fadd v2.4s, v2.4s, v6.4s
-	WORD $0x4e27d463 // fadd v3.4s, v3.4s, v7.4s
+	FLDPQ 0(R3), (F8, F9)
+	FLDPQ 32(R3), (F10, F11)
+	FLDPQ 0(R4), (F4, F5)
+	FLDPQ 32(R4), (F6, F7)
+	WORD $0x6e24dd08 // fmul v8.4s, v8.4s, v4.4s
+	WORD $0x6e25dd29 // fmul v9.4s, v9.4s, v5.4s
+	WORD $0x6e26dd4a // fmul v10.4s, v10.4s, v6.4s
+	WORD $0x6e27dd6b // fmul v11.4s, v11.4s, v7.4s
+	WORD $0x4e28d400 // fadd v0.4s, v0.4s, v8.4s
+	WORD $0x4e29d421 // fadd v1.4s, v1.4s, v9.4s
+	WORD $0x4e2ad442 // fadd v2.4s, v2.4s, v10.4s
+	WORD $0x4e2bd463 // fadd v3.4s, v3.4s, v11.4s
 	FSTPQ (F0, F1), 0(R1)
 	FSTPQ (F2, F3), 32(R1)
 	ADD $64, R1
