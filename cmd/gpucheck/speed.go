@@ -33,16 +33,7 @@ type speed struct {
 	TFLOPS        float64 `json:"tflops"` // by the direct count, of all time
 	StreamBytes   int64   `json:"stream_bytes"`
 	WeightBytes   int64   `json:"weight_bytes"`
-	// Busy is the share of the time in which the GPU ran ops, by the times of Kinds.
-	Busy  float64     `json:"busy"`
-	Kinds []kindShare `json:"kinds"`
-}
-
-// kindShare is what one kind of op takes of the time of all ops.
-type kindShare struct {
-	Op    string  `json:"op"`
-	Dir   string  `json:"dir"`
-	Share float64 `json:"share"`
+	Busy          float64 `json:"busy"` // the share of the time in which the GPU ran ops
 }
 
 // speedChecks begin with one figure of each work on each network.
@@ -102,7 +93,9 @@ func (s *testbed) measure(n net, work string, lanes int) (*speed, error) {
 	if err != nil {
 		return v, fmt.Errorf("the ops cannot be timed: %w", err) // the rate stands
 	}
-	v.Kinds = v.kinds(j, times)
+	for _, seconds := range times {
+		v.Busy += seconds / float64(lanes) * j.runs * v.ImagesPerSecond
+	}
 	return v, nil
 }
 
@@ -137,24 +130,6 @@ func (s *testbed) median(j *job, images int) (float64, int, error) {
 	return seconds[len(seconds)/2], len(seconds), nil
 }
 
-// kinds sums the ops' times by kind, the longest first, and sets Busy.
-func (v *speed) kinds(j *job, times []float64) []kindShare {
-	total, sums := 0.0, map[opKind]float64{}
-	for i, op := range j.list.Ops {
-		sums[kindOf(op)] += times[i]
-		total += times[i]
-	}
-	v.Busy = total / float64(v.MicroBatch) * j.runs * v.ImagesPerSecond
-	var list []kindShare
-	for k, t := range sums {
-		list = append(list, kindShare{k.Op, k.Dir, t / total})
-	}
-	slices.SortFunc(list, func(a, b kindShare) int {
-		return cmp.Or(cmp.Compare(b.Share, a.Share), strings.Compare(a.Op+a.Dir, b.Op+b.Dir))
-	})
-	return list
-}
-
 func (v *speed) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s %s, micro-batch %d: %.0f images/s, %.1f TFLOP/s, GPU busy %.0f%%", v.Net, v.Work, v.MicroBatch, v.ImagesPerSecond, v.TFLOPS, 100*v.Busy)
@@ -163,11 +138,6 @@ func (v *speed) String() string {
 		if v.Scaled {
 			fmt.Fprintf(&b, " (scaled from %d)", v.Images)
 		}
-	}
-	separator := "\n  "
-	for _, k := range v.Kinds[:min(5, len(v.Kinds))] {
-		fmt.Fprintf(&b, "%s%s %s %.0f%%", separator, k.Op, k.Dir, 100*k.Share)
-		separator = ", "
 	}
 	return b.String()
 }
