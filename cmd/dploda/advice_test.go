@@ -38,7 +38,12 @@ func TestAdviceNamesCommandsThatExist(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		named := quoted[filepath.Ext(path)].FindAllStringSubmatch(string(content), -1)
+		var named [][]string
+		for text := range strings.Lines(string(content)) {
+			if strings.Contains(text, "dploda ") { // which is much faster than the patterns
+				named = append(named, quoted[filepath.Ext(path)].FindAllStringSubmatch(text, -1)...)
+			}
+		}
 		if filepath.Ext(path) == ".md" {
 			for _, b := range block.FindAllString(string(content), -1) {
 				named = append(named, line.FindAllStringSubmatch(b, -1)...)
@@ -122,7 +127,7 @@ func TestMessagesNameOnlyFlagsOfTheirCommand(t *testing.T) {
 			t.Fatalf("the code of %s was not found", cmd.CommandPath())
 		}
 		for _, m := range code.messages(made) {
-			if !strings.Contains(m.text, "--") || len(strings.Fields(m.text)) < 4 { // shorter ones are parts of command lines
+			if len(strings.Fields(m.text)) < 4 { // shorter ones are parts of command lines
 				continue
 			}
 			flagged++
@@ -174,8 +179,15 @@ func mentions(text string, cmd *cobra.Command) bool {
 	return strings.Contains(text, "dploda "+name) || (name == "coordinator" || name == "worker") && strings.Contains(text, name)
 }
 
+var wholePatterns = map[string]*regexp.Regexp{}
+
 func isUnreachable(cmd *cobra.Command, m message, flag string) bool {
-	is := func(pattern, text string) bool { return regexp.MustCompile("^(" + pattern + ")$").MatchString(text) }
+	is := func(pattern, text string) bool {
+		if wholePatterns[pattern] == nil {
+			wholePatterns[pattern] = regexp.MustCompile("^(" + pattern + ")$")
+		}
+		return wholePatterns[pattern].MatchString(text)
+	}
 	for _, u := range unreachable {
 		if is(u.commands, commandName(cmd)) && is(u.holders, m.holder) && is(u.flags, flag) {
 			return true
@@ -188,7 +200,7 @@ func isUnreachable(cmd *cobra.Command, m message, flag string) bool {
 // run holds the output of every test against it.
 func repeatedAdvice(args []string, output string) string {
 	for i, given := range args {
-		if !strings.HasPrefix(given, "--") {
+		if !strings.HasPrefix(given, "--") || !strings.Contains(output, given) {
 			continue
 		}
 		if i+1 < len(args) && !strings.HasPrefix(args[i+1], "--") {

@@ -26,6 +26,7 @@ type source struct {
 	others    types.Importer
 	declared  map[types.Object]ast.Node // at the top level
 	commands  map[string]ast.Node       // what makes each command, by its Short
+	contents  map[ast.Node]*content
 }
 
 func (s *source) Import(path string) (*types.Package, error) {
@@ -41,23 +42,32 @@ func loadSource(t *testing.T) *source {
 			t.Fatal(err)
 		}
 	}
-	listed, err := exec.Command("go", "list", "-deps", "-export", "-json=ImportPath,Dir,GoFiles,Export", ".").Output()
-	check(err)
+	list := func(args ...string) []byte {
+		listed, err := exec.Command("go", append([]string{"list"}, args...)...).Output()
+		check(err)
+		return listed
+	}
+	// The imports are compiled already. Export data of the program itself would compile it a second time.
+	const fields = "-json=ImportPath,Dir,GoFiles"
+	imports := strings.Fields(string(list("-f", `{{join .Imports " "}}`, ".")))
+	listed := append(list(append([]string{"-deps", "-export", fields + ",Export"}, imports...)...), list(fields, ".")...)
 	s := &source{
 		Info:      types.Info{Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{}, Types: map[ast.Expr]types.TypeAndValue{}},
 		positions: token.NewFileSet(), packages: map[string]*types.Package{}, declared: map[types.Object]ast.Node{}, commands: map[string]ast.Node{},
+		contents: map[ast.Node]*content{},
 	}
 	exports := map[string]string{}
 	s.others = importer.ForCompiler(s.positions, "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })
-	for list := json.NewDecoder(bytes.NewReader(listed)); list.More(); { // dependencies come first
+	for packages := json.NewDecoder(bytes.NewReader(listed)); packages.More(); { // dependencies come first
 		var p struct {
 			ImportPath, Dir, Export string
 			GoFiles                 []string
 		}
-		check(list.Decode(&p))
+		check(packages.Decode(&p))
 		if exports[p.ImportPath] = p.Export; !strings.HasPrefix(p.ImportPath, "github.com/dploda/") {
 			continue
 		}
+		var err error
 		files := make([]*ast.File, len(p.GoFiles))
 		for i, name := range p.GoFiles {
 			files[i], err = parser.ParseFile(s.positions, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
@@ -106,27 +116,53 @@ func (s *source) text(n ast.Node) string {
 // A message is a constant string, and the function or variable that holds it.
 type message struct{ text, holder string }
 
-// messages returns the messages that a node reaches through static calls, and through the errors that it makes.
+// content is what one declaration holds itself.
+type content struct {
+	texts []string // those that name a flag
+	uses  []types.Object
+}
+
+func (s *source) content(node ast.Node) *content {
+	if c := s.contents[node]; c != nil {
+		return c
+	}
+	c := new(content)
+	ast.Inspect(node, func(n ast.Node) bool {
+		if text := s.text(n); text != "" {
+			if strings.Contains(text, "--") {
+				c.texts = append(c.texts, text)
+			}
+			return false
+		}
+		name, _ := n.(*ast.Ident)
+		used := s.Uses[name]
+		if named, ok := used.(*types.TypeName); ok {
+			used, _, _ = types.LookupFieldOrMethod(named.Type(), true, nil, "Error")
+		}
+		if used != nil && s.declared[used] != nil {
+			c.uses = append(c.uses, used)
+		}
+		return true
+	})
+	s.contents[node] = c
+	return c
+}
+
+// messages returns the messages with flags that a node reaches through static calls, and through the errors that it makes.
 func (s *source) messages(root ast.Node) (all []message) {
 	seen := map[types.Object]bool{}
 	var visit func(ast.Node, string)
 	visit = func(node ast.Node, holder string) {
-		ast.Inspect(node, func(n ast.Node) bool {
-			if text := s.text(n); text != "" {
-				all = append(all, message{text, holder})
-				return false
-			}
-			name, _ := n.(*ast.Ident)
-			used := s.Uses[name]
-			if named, ok := used.(*types.TypeName); ok {
-				used, _, _ = types.LookupFieldOrMethod(named.Type(), true, nil, "Error")
-			}
-			if used != nil && s.declared[used] != nil && !seen[used] {
+		c := s.content(node)
+		for _, text := range c.texts {
+			all = append(all, message{text, holder})
+		}
+		for _, used := range c.uses {
+			if !seen[used] {
 				seen[used] = true
 				visit(s.declared[used], used.Pkg().Name()+"."+used.Name())
 			}
-			return true
-		})
+		}
 	}
 	visit(root, "")
 	return all
