@@ -6,8 +6,8 @@ import (
 )
 
 // mostAnswers bounds the memory of a process that lives long. A calibration asks
-// some twenty questions.
-const mostAnswers = 4096
+// some fifty questions.
+const mostAnswers = 1 << 14
 
 // memo keeps results by their question. Admitting a run, verifying its ledger and writing its
 // statement ask the same ones, and each takes tens of milliseconds.

@@ -27,7 +27,6 @@ func Calibrate(target, delta, q float64, steps int, fixed []Event, a Adjacency) 
 	if err != nil {
 		return 0, err
 	}
-	fine.recalls = true
 	if err := (Event{SampleRate: q, Steps: steps}).validate(); err != nil {
 		return 0, err
 	}
@@ -43,8 +42,8 @@ func Calibrate(target, delta, q float64, steps int, fixed []Event, a Adjacency) 
 	}
 	// The first direction is nearly always the worst: the search looks at it alone,
 	// and again at all if they do not allow what it finds.
-	coarse := &Meter{delta, a, roughly, a.directions()[:1], map[direction]*curvature{}, true}
-	first := &Meter{delta, a, discretization, a.directions()[:1], map[direction]*curvature{}, true}
+	coarse := &Meter{delta, a, roughly, a.directions()[:1], map[direction]*curvature{}}
+	first := &Meter{delta, a, discretization, a.directions()[:1], map[direction]*curvature{}}
 	// over is log(ε/target), where the search wants zero.
 	over := func(m *Meter, sigma float64) float64 {
 		c, _ := merge(append(slices.Clone(fixed), Event{q, sigma, steps}), a) // checked above

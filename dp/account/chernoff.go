@@ -28,6 +28,9 @@ func newMoments(steps []step, logMass []float64) moments {
 // below half a unit in the last place.
 const absorbed = -38
 
+// lost is the logarithm of a term that is left out of any sum with a term of one. With a large s nearly all are.
+const lost = -100
+
 // cumulant returns K(s). Most of the accountant's time is spent here.
 func (m moments) cumulant(s float64) float64 {
 	var sum float64
@@ -40,7 +43,7 @@ func (m moments) cumulant(s float64) float64 {
 		}
 		var moment float64
 		for _, a := range m.atoms[i] {
-			if x := a.logMass + s*a.loss - most; !(x < absorbed && moment >= 1) {
+			if x := a.logMass + s*a.loss - most; !(x < lost || x < absorbed && moment >= 1) {
 				moment += math.Exp(x)
 			}
 		}

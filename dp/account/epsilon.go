@@ -62,7 +62,6 @@ func Epsilon(events []Event, delta float64, a Adjacency) (Guarantee, error) {
 	if err != nil {
 		return Guarantee{}, err
 	}
-	m.recalls = true
 	return m.Epsilon(events)
 }
 

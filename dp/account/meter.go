@@ -45,9 +45,6 @@ type Meter struct {
 	// directions holds all directions of the adjacency.
 	directions []direction
 	curves     map[direction]*curvature
-	// recalls says that it goes through answers. A training's meter does not: it
-	// never asks twice.
-	recalls bool
 }
 
 // curvature is a window with its spectra, and what it was made for.
@@ -66,7 +63,7 @@ func NewMeter(delta float64, a Adjacency) (*Meter, error) {
 	if a > ReplaceOne {
 		return nil, fmt.Errorf("there is no adjacency %d", a)
 	}
-	return &Meter{delta, a, discretization, a.directions(), map[direction]*curvature{}, false}, nil
+	return &Meter{delta, a, discretization, a.directions(), map[direction]*curvature{}}, nil
 }
 
 // Epsilon returns what Epsilon does.
@@ -139,10 +136,7 @@ func (m *Meter) along(d direction, c composition) float64 {
 		all := step{pair{removing, 1, 1 / math.Sqrt(c.mu2) * (1 - 0x1p-50)}, 1}
 		exact, rounded = append(exact, all), append(rounded, all)
 	}
-	if m.recalls {
-		return answers.recall([]any{exact, m.delta, m.tolerance}, func() float64 { return m.solve(d, exact, rounded) })
-	}
-	return m.solve(d, exact, rounded)
+	return answers.recall([]any{exact, m.delta, m.tolerance}, func() float64 { return m.solve(d, exact, rounded) })
 }
 
 // solve returns ε of the exact steps, by the spectra made for the rounded ones.

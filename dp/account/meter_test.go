@@ -65,6 +65,7 @@ func TestMeterIsEpsilon(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			forget()
 			want, err := Epsilon(events, 1e-5, adjacency)
 			if err != nil || got != want {
 				t.Errorf("%v: %+v, want %+v (error %v)", counts, got, want, err)

@@ -2,7 +2,7 @@ package account
 
 import (
 	"math"
-	"sync"
+	"slices"
 )
 
 // RDPEpsilon returns the ε that the Rényi divergences of the events prove at δ,
@@ -16,16 +16,20 @@ func RDPEpsilon(events []Event, delta float64, a Adjacency) (epsilon, order floa
 	if err != nil {
 		return 0, 0, err
 	}
-	sum := make(curve, len(orders))
-	for i, order := range orders {
-		sum[i] = order / 2 * c.mu2
-		if c.unnoised {
-			sum[i] = math.Inf(1)
-		}
-	}
-	for i, k := range c.mechanisms {
-		for j, d := range (remembered{k, a}).divergences() {
-			sum[j] += float64(c.counts[i]) * d
+	// Divergences grow with the order, so that of a lower order rules most orders out without their integrals.
+	// Whole orders are cheap, and come first.
+	sum, least := slices.Repeat(curve{math.Inf(1)}, len(orders)), math.Inf(1)
+	for _, whole := range []bool{true, false} {
+		var lower float64
+		for i, order := range orders {
+			if bound, _ := convert(orders[i:i+1], curve{lower}, delta); bound <= least && (order == math.Trunc(order)) == whole {
+				sum[i] = c.divergence(order, a)
+				proved, _ := convert(orders[i:i+1], sum[i:], delta)
+				least = min(least, proved)
+			}
+			if !math.IsInf(sum[i], 1) {
+				lower = sum[i] * (1 - 100*inflation)
+			}
 		}
 	}
 	epsilon, order = convert(orders, sum, delta)
@@ -35,26 +39,16 @@ func RDPEpsilon(events []Event, delta float64, a Adjacency) (epsilon, order floa
 // curve is a Rényi divergence at each of orders.
 type curve []float64
 
-// remembered is a kind of step whose divergences are kept: a running training
-// asks for ε after every step, always of the same few kinds.
-type remembered struct {
-	sampledGaussian
-	adjacency Adjacency
-}
-
-var divergences sync.Map // remembered → curve
-
-// divergences returns the Rényi divergences of one step at orders.
-func (k remembered) divergences() curve {
-	if c, ok := divergences.Load(k); ok {
-		return c.(curve)
+// divergence returns the composition's Rényi divergence of one order.
+func (c composition) divergence(order float64, a Adjacency) float64 {
+	if c.unnoised {
+		return math.Inf(1)
 	}
-	c := make(curve, len(orders))
-	for i, a := range orders {
-		c[i] = rdp(k.q, k.sigma, a, k.adjacency)
+	sum := order / 2 * c.mu2
+	for i, k := range c.mechanisms {
+		sum += float64(c.counts[i]) * answers.recall([]any{k, order, a}, func() float64 { return rdp(k.q, k.sigma, order, a) })
 	}
-	divergences.Store(k, c)
-	return c
+	return sum
 }
 
 // convert returns the least ε at δ of divergences at the given orders.
