@@ -5,7 +5,6 @@ package dpsgd
 import (
 	"cmp"
 	"math"
-	"runtime/debug"
 
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/device"
@@ -49,7 +48,7 @@ func NewTask(spec *config.RunSpec, m plan.Mechanism, w *phase.Worker, build func
 		if err := setup(g, list); err != nil {
 			return err
 		}
-		debug.FreeOSMemory() // return the compiler's garbage before the streams take their memory
+		device.ReturnGarbage() // before the streams take their memory
 		if err = g.Prepare(); err == nil {
 			t.Gradient = g
 		}
@@ -99,7 +98,7 @@ func (t *Task) Drop() {
 		t.speed = t.Speed()
 		device.Close(t.Executable)
 		t.Gradient = nil
-		debug.FreeOSMemory()
+		device.ReturnGarbage()
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"slices"
 
 	"github.com/dploda/dploda/internal/data/attributes"
@@ -133,7 +132,7 @@ func (t *sampleTask) Drop() {
 	if t.compiled != nil {
 		t.compiled.Close()
 		t.compiled = nil
-		debug.FreeOSMemory()
+		device.ReturnGarbage()
 	}
 }
 
