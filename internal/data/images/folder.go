@@ -28,13 +28,6 @@ type Folder struct {
 	twins  string // the files' extension, in a folder that has no tables
 }
 
-// oneBuffer lets an encoder use its compressor again: making one, of a megabyte,
-// takes longer than compressing a small image.
-type oneBuffer struct{ kept *png.EncoderBuffer }
-
-func (p *oneBuffer) Get() *png.EncoderBuffer  { return p.kept }
-func (p *oneBuffer) Put(b *png.EncoderBuffer) { p.kept = b }
-
 // Encoder makes PNG files of many images, one after another.
 type Encoder struct {
 	png    png.Encoder
@@ -43,7 +36,7 @@ type Encoder struct {
 
 // NewEncoder returns one that compresses fast.
 func NewEncoder() *Encoder {
-	return &Encoder{png: png.Encoder{CompressionLevel: png.BestSpeed, BufferPool: new(oneBuffer)}}
+	return &Encoder{png: png.Encoder{CompressionLevel: png.BestSpeed, BufferPool: new(buffers)}}
 }
 
 // Encode returns a file that is valid until the next call.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/base64"
 	"image/jpeg"
-	"image/png"
 )
 
 // inlineSide bounds the sides of an image inside a page.
@@ -18,7 +17,7 @@ func (m Image) DataURL() string {
 	var b bytes.Buffer
 	format := "png"
 	if m.Small() {
-		_ = png.Encode(&b, m.standard()) // into memory: cannot fail
+		_ = pngEncoder.Encode(&b, m.standard()) // into memory: cannot fail
 	} else {
 		format = "jpeg"
 		_ = jpeg.Encode(&b, shrink(m, (max(m.H, m.W)+inlineSide-1)/inlineSide).standard(), &jpeg.Options{Quality: 90})

@@ -12,6 +12,7 @@ import (
 	"image/png"
 	"io"
 	"os"
+	"sync"
 
 	"github.com/dploda/dploda/internal/system/disk"
 )
@@ -55,12 +56,24 @@ func (m Image) standard() image.Image {
 	return out
 }
 
+// buffers let an encoder use its compressors again: making one, of a megabyte, takes longer than compressing a small image.
+type buffers struct{ sync.Pool }
+
+func (p *buffers) Put(b *png.EncoderBuffer) { p.Pool.Put(b) }
+
+func (p *buffers) Get() *png.EncoderBuffer {
+	b, _ := p.Pool.Get().(*png.EncoderBuffer)
+	return b
+}
+
+var pngEncoder = png.Encoder{BufferPool: new(buffers)}
+
 // WritePNG stores an image. The file appears whole or not at all.
 func WritePNG(path string, m Image) error { return writePNG(path, m.standard()) }
 
 func writePNG(path string, m image.Image) error {
 	var b bytes.Buffer
-	if err := png.Encode(&b, m); err != nil {
+	if err := pngEncoder.Encode(&b, m); err != nil {
 		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	if err := disk.Replace(path, b.Bytes(), 0o644); err != nil {
