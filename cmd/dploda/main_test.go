@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync"
@@ -28,10 +29,17 @@ func TestMain(m *testing.M) {
 		for _, name := range []string{"CLUSTER", "IDENTITY", "TOKEN", "CACHE", "DATA_DIR"} { // of whoever runs the tests
 			os.Unsetenv("DPLODA_" + name)
 		}
+		if os.Getenv("GOGC") == "" && os.Getenv("DPLODA_TIER") != "full" { // whose tests measure memory
+			os.Setenv("GOGC", "400")
+		}
 		os.Setenv(choice.Variable, "cpu")
 		os.Setenv("HF_HUB_OFFLINE", "1") // a test that needs a hub starts its own
 	}
-	testscript.Main(m, map[string]func(){"dploda": main})
+	testscript.Main(m, map[string]func(){"dploda": func() {
+		runtime.MemProfileRate = 0 // which package testing has switched on
+		shareAnswers()
+		main()
+	}})
 }
 
 // process is one run of the program.
@@ -72,6 +80,9 @@ func startProgram(t *testing.T, program string, args ...string) *process {
 	t.Helper()
 	p := &process{t: t, cmd: exec.Command(program, args...), ended: make(chan struct{})}
 	p.cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+t.TempDir(), "XDG_CACHE_HOME="+t.TempDir())
+	if program == "dploda" { // or it would restart to set this, as it does under a shell
+		p.cmd.Env = append(p.cmd.Env, "GOTRACEBACK=none")
+	}
 	p.cmd.Stdout, p.cmd.Stderr = &p.stdout, &p.stderr
 	if err := p.cmd.Start(); err != nil {
 		t.Fatal(err)

@@ -36,7 +36,8 @@ func TestScripts(t *testing.T) {
 			e.Setenv(ownerNotesVariable, "stderr")
 			e.Setenv(choice.Variable, "cpu")
 			e.Setenv("HF_HUB_OFFLINE", "1")
-			e.Setenv("GOTRACEBACK", "none") // or each command re-executes itself to set it, as in the other tests
+			e.Setenv("GOTRACEBACK", "none") // or each command re-executes itself to set it
+			e.Setenv("GOGC", os.Getenv("GOGC"))
 			e.Setenv("XDG_STATE_HOME", filepath.Join(e.WorkDir, ".state"))
 			return nil
 		},

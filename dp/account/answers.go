@@ -19,6 +19,9 @@ type memo struct {
 // answers is what the package has computed.
 var answers memo
 
+// consult is a variable for the tests of cmd/dploda alone, whose processes share their answers.
+var consult = func(question string, compute func() float64) float64 { return compute() }
+
 // recall returns what compute does, which is called once for one question: all that its result
 // depends on.
 func (m *memo) recall(question []any, compute func() float64) float64 {
@@ -29,7 +32,7 @@ func (m *memo) recall(question []any, compute func() float64) float64 {
 		if m.known == nil || len(m.known) == mostAnswers {
 			m.known = map[string]func() float64{}
 		}
-		answer = sync.OnceValue(compute)
+		answer = sync.OnceValue(func() float64 { return consult(q, compute) })
 		m.known[q] = answer
 	}
 	m.mu.Unlock()

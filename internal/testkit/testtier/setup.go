@@ -3,7 +3,11 @@ package testtier
 import (
 	"flag"
 	"os"
+	"runtime"
+	"runtime/debug"
+	"slices"
 	"strconv"
+	"strings"
 )
 
 // Setup is for the TestMain of a package whose tests wait more than they compute. It runs
@@ -11,6 +15,13 @@ import (
 // temporary files on a tmpfs, where fsync costs nothing: killing a process cannot tell the difference.
 func Setup(parallel int) {
 	_ = flag.Set("test.parallel", strconv.Itoa(parallel)) // a flag of package testing
+	// Tests have a small heap and much garbage.
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(400)
+	}
+	if !slices.ContainsFunc(os.Args, func(arg string) bool { return strings.HasPrefix(arg, "-test.memprofile") }) {
+		runtime.MemProfileRate = 0
+	}
 	const tmpfs = "/dev/shm"
 	if os.Getenv("TMPDIR") == "" && os.Getenv("DPLODA_TIER") != "full" && suitsTests(tmpfs) {
 		os.Setenv("TMPDIR", tmpfs)
