@@ -168,10 +168,12 @@ func (m mode) subject(t *testing.T, audit *subject) *subject {
 // modes returns the modes in which the specimen's method is tried.
 func (s *subject) modes() []mode { return slices.Concat(modes, ownModes[s.name]) }
 
-// eachMode runs a subtest for what init writes, and for every registered method, as the audit has it and in every mode.
-func eachMode(t *testing.T, test func(*testing.T, *subject)) {
+// eachMode runs a subtest for every registered method, as the audit has it and in every mode, and optionally for what init writes.
+func eachMode(t *testing.T, withInit bool, test func(*testing.T, *subject)) {
 	full := testtier.Full(t)
-	eachInit(t, test)
+	if withInit {
+		eachInit(t, test)
+	}
 	eachMethod(t, func(t *testing.T, s *subject) {
 		t.Run("audit", func(t *testing.T) { test(t, s) })
 		for _, v := range s.method.Variants {

@@ -139,7 +139,7 @@ func (l tapped) Apply(step uint64, noised []int32) error {
 }
 
 // samplingTimes are the lines of a report that time the drawing of images from the released model, and the training on them.
-var samplingTimes = regexp.MustCompile(`(?m)^.*("(sample|classifier)":|"samples_per_second":|<td>(time of the stage "(sample|classifier)"|speed of generating images)</td>).*$`)
+var samplingTimes = regexp.MustCompile(`("(sample|classifier)":|"samples_per_second":|<td>(time of the stage "(sample|classifier)"|speed of generating images)</td>).*`)
 
 // Two runs whose learners get the same sums leave the same files, though the second has other
 // images, fewer of them, and none of one class.
@@ -173,7 +173,9 @@ func TestPhasesLeaveOnlyWhatWasReleased(t *testing.T) {
 			delete(files, "SHA256SUMS") // a function of the others
 			files["metrics.jsonl"] = fileOf(t, o.Out, "metrics.jsonl")
 			for name, content := range files { // the ledger's head names the real releases
-				files[name] = samplingTimes.ReplaceAll(bytes.ReplaceAll(content, []byte(s.LedgerHead), nil), nil)
+				if files[name] = bytes.ReplaceAll(content, []byte(s.LedgerHead), nil); strings.HasPrefix(name, "report.") {
+					files[name] = samplingTimes.ReplaceAll(files[name], nil)
+				}
 			}
 			return files
 		}

@@ -63,7 +63,7 @@ func (s *subject) coordinate(t *testing.T, units population) (recorders []*recor
 	var phases []coordinator.Phase
 	for i, task := range s.tasks(t, units, dev, 1) {
 		m := s.mechanisms[i]
-		recorders = append(recorders, &recordingTask{Task: task, steps: make([]sampledStep, m.Steps)})
+		recorders = append(recorders, &recordingTask{Task: task(), steps: make([]sampledStep, m.Steps)})
 		tasks[m.Phase], phases = recorders[i], append(phases, coordinator.Phase{Mechanism: m, Examples: len(units), Learner: learners[i]})
 	}
 	ctx, broken := context.WithCancelCause(t.Context())
@@ -110,7 +110,7 @@ func TestPhasesDrawANewSampleForEveryStep(t *testing.T) {
 					t.Errorf("%s, step %d: the sample is not independent of the earlier ones", s.mechanisms[i].Phase, step)
 				}
 				samples = append(samples, got.ids)
-				fresh, want := s.tasks(t, units, cpu.New(), 1)[i], make([]int32, len(got.sum))
+				fresh, want := s.tasks(t, units, cpu.New(), 1)[i](), make([]int32, len(got.sum))
 				must(t, fresh.SetParameters(got.parameters))
 				must(t, fresh.Accumulate(t.Context(), uint64(step), got.key, got.ids, want))
 				if !slices.Equal(got.sum, want) {

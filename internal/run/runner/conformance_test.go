@@ -11,6 +11,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
@@ -60,8 +61,16 @@ func eachMethod(t *testing.T, test func(*testing.T, *subject)) {
 	}
 }
 
+// specimens holds a func() (*phase.Run, error) for the name of each attack. Tests only read these runs.
+var specimens sync.Map
+
 func newSubject(t *testing.T, method phase.Method) *subject {
-	r, err := specimen.Run(method, specimenImages, specimenSteps)
+	build := sync.OnceValues(func() (*phase.Run, error) { return specimen.Run(method, specimenImages, specimenSteps) })
+	if name := method.Attack.Name; name != "" {
+		first, _ := specimens.LoadOrStore(name, build)
+		build = first.(func() (*phase.Run, error))
+	}
+	r, err := build()
 	must(t, err)
 	s := specimenOf(t, r)
 	s.method = method
@@ -116,8 +125,11 @@ func (s *subject) populate(t *testing.T, grouped bool) (units population) {
 	return units
 }
 
+// taskList has a worker's task for each mechanism, which is made when it is first asked for.
+type taskList []func() worker.Task
+
 // tasks returns the tasks of a new worker that has these units.
-func (s *subject) tasks(t *testing.T, units population, dev device.Device, threads int) []worker.Task {
+func (s *subject) tasks(t *testing.T, units population, dev device.Device, threads int) (all taskList) {
 	var pixels []uint8
 	var labels []uint16
 	var unitOf []uint32
@@ -132,11 +144,12 @@ func (s *subject) tasks(t *testing.T, units population, dev device.Device, threa
 	w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: dev, Threads: threads, Attributes: specimen.Attributes(s.Run, data), Annotation: runplan.RandomAnnotations(s.Regions, data)}
 	w.Latents, err = rundata.Encoding{Plan: &runplan.Plan{Run: *s.Run}, Device: dev, Threads: threads}.Latents(t.Context(), data)
 	must(t, err)
-	var all []worker.Task
 	for i, m := range s.mechanisms {
-		task, err := s.owners[i].Task(m, new(w))
-		must(t, err)
-		all = append(all, task)
+		all = append(all, sync.OnceValue(func() worker.Task {
+			task, err := s.owners[i].Task(m, new(w))
+			must(t, err)
+			return task
+		}))
 	}
 	return all
 }
@@ -167,15 +180,15 @@ type release struct {
 func (r release) String() string { return fmt.Sprintf("%s, step %d", r.Phase, r.step) }
 
 // of is what a worker sums for some units in this step.
-func (r release) of(t *testing.T, tasks []worker.Task, ids ...uint32) []int32 {
+func (r release) of(t *testing.T, tasks taskList, ids ...uint32) []int32 {
 	t.Helper()
 	sum := make([]int32, r.Dim+1)
-	must(t, tasks[r.index].SetParameters(r.parameters))
+	must(t, tasks[r.index]().SetParameters(r.parameters))
 	ctx := t.Context()
 	if r.step%2 == 0 { // as a worker does that shows its progress
 		ctx = phase.WithProgress(ctx, func(float64) {})
 	}
-	must(t, tasks[r.index].Accumulate(ctx, uint64(r.step), [32]byte{byte(r.step)}, ids, sum))
+	must(t, tasks[r.index]().Accumulate(ctx, uint64(r.step), [32]byte{byte(r.step)}, ids, sum))
 	if int(sum[r.Dim]) != len(ids) {
 		t.Fatalf("%v: %d units count as %d", r, len(ids), sum[r.Dim])
 	}
@@ -227,7 +240,8 @@ func plus(a, b []int32) []int32 {
 // of norm at most Δ. So a unit more or less moves it by Δ at most, and one exchanged by 2Δ.
 func TestPhasesHaveTheirSensitivity(t *testing.T) {
 	t.Parallel()
-	eachMode(t, func(t *testing.T, s *subject) {
+	full := testtier.Full(t)
+	eachMode(t, full, func(t *testing.T, s *subject) { // CI runs the full tier, in TestConformanceReachesAllPrivateCode
 		for _, grouped := range []bool{false, true} {
 			units, dev := s.populate(t, grouped), s.mode.device()
 			last, ids := len(units)-1, idsBelow(len(units))
@@ -260,7 +274,7 @@ func TestPhasesHaveTheirSensitivity(t *testing.T) {
 func TestPhasesSumTheSameOnAnyWorker(t *testing.T) {
 	t.Parallel()
 	full := testtier.Full(t)
-	eachMode(t, func(t *testing.T, s *subject) {
+	eachMode(t, true, func(t *testing.T, s *subject) {
 		units, dev := s.populate(t, true), s.mode.device()
 		ids := idsBelow(len(units))
 		slices.Reverse(ids)

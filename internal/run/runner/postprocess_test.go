@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/system/disk"
 )
@@ -18,6 +19,8 @@ func TestWorkersComputeThePilotThatAProcessorWould(t *testing.T) {
 	for _, onWorkers := range []bool{true, false} {
 		spec, opts := guided(t, 1, 6)
 		spec.Workers.Count, opts.TestSeed = 3, new(uint64(1))
+		spec.Data.NominalSize, spec.Finetune.Batch = 90, 90
+		must(t, dataset.WriteIdx(opts.Data, dataset.Train, barred(t, 90, 2)))
 		runUntil := func(stage string) {
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
