@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/command/audit"
+	"github.com/dploda/dploda/internal/command/audit/wholerun"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
@@ -33,6 +34,19 @@ func TestAudit(t *testing.T) {
 	}
 	if !r.Pass || parts != want || len(r.Alarms) != len(want) {
 		t.Errorf("%+v", r)
+	}
+}
+
+// A correct program fails each of the two attacks with probability at most 1e-3. Each has a control without noise, which it must break.
+func TestInitsMethodPassesTheAudit(t *testing.T) {
+	testtier.Need(t, "four whole runs")
+	t.Parallel()
+	report, err := audit.Run(t.Context(), audit.Options{Parts: "C", WholeRun: wholerun.Attack, GroupedRun: wholerun.AttackGrouped})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if t.Log(report.Text()); !report.Pass || len(report.Rows) != 4 {
+		t.Fail()
 	}
 }
 

@@ -2,12 +2,15 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/inputs/drawn"
 	"github.com/dploda/dploda/internal/network/hub/hubtest"
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/nn/vit/vittest"
@@ -16,12 +19,25 @@ import (
 )
 
 // encoderConfig writes a tiny run whose mixture and guide have an encoder.
-func encoderConfig(t *testing.T, encoder string) string {
-	path := tinyThere(t, "tiny.yaml")
-	text := strings.NewReplacer(
-		"mixture: {format: 3, share: 0.2, components: 1}", "mixture: {format: 6, share: 0.3, components: 2}\nguide: {format: 6, share: 0.4, linear_share: 0.1, steps: 30, encoder_steps: 2, encoder: '"+encoder+"'}",
-		"steps: 8", "steps: 2", "300", "60", "images: 20", "images: 10",
-	).Replace(string(read(t, path)))
+func encoderConfig(t *testing.T, base, encoder string) string {
+	data := t.TempDir()
+	path := filepath.Join(t.TempDir(), "tiny.yaml")
+	for seed, split := range []dataset.Split{dataset.Train, dataset.Test} {
+		if err := dataset.WriteIdx(data, split, drawn.Shapes(uint64(seed), 60)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	text := fmt.Sprintf(`name: tiny
+data: {kind: idx, folder: %q, public: true, nominal_size: 60, transform: {resize: [8, 8]}, class_names: [a, b, c, d, e, f, g, h, i, j]}
+base: %q
+mixture: {format: 6, share: 0.3, components: 2}
+guide: {format: 6, share: 0.4, linear_share: 0.1, steps: 30, encoder_steps: 2, encoder: %q}
+adapter: {rank: 1}
+finetune: {batch: 60, steps: 2}
+sample: {images: 10, sampler: ddim, steps: 2, guidance: 0}
+evaluate: {epochs: 1, batch: 16}
+workers: {count: 2, threads: 1}
+`, data, base, encoder)
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -42,9 +58,9 @@ func TestAnEncoderByItsName(t *testing.T) {
 	for name, value := range map[string]string{"HF_ENDPOINT": h.URL, "HF_HOME": t.TempDir(), "HF_HUB_CACHE": "", "HF_TOKEN": "", "HF_TOKEN_PATH": "", "HF_HUB_OFFLINE": ""} {
 		t.Setenv(name, value)
 	}
-	out := t.TempDir()
+	out, base := t.TempDir(), randomBase(t, 1, 8, 8)
 	share := filepath.Join(out, "share")
-	succeeds(t, "run", encoderConfig(t, "hf:"+hubtest.Repo), "--out", out)
+	succeeds(t, "run", encoderConfig(t, base, "hf:"+hubtest.Repo), "--out", out)
 	h.Close()
 	for _, name := range []string{"privacy.json", "PRIVACY.md"} {
 		if !bytes.Contains(read(t, share, name), []byte(vit.Random(1).Hash)) {
@@ -53,17 +69,17 @@ func TestAnEncoderByItsName(t *testing.T) {
 	}
 	refused := func(want string, args ...string) {
 		t.Helper()
-		if code, _, stderr := run(t, append([]string{"sample", "--run", share, "--base", "testdata/base", "--out", t.TempDir()}, args...)...); code == 0 || !strings.Contains(stderr, want) {
+		if code, _, stderr := run(t, append([]string{"sample", "--run", share, "--base", base, "--out", t.TempDir()}, args...)...); code == 0 || !strings.Contains(stderr, want) {
 			t.Errorf("exit code %d, want %q in\n%s", code, want, stderr)
 		}
 	}
 	refused("is not the run's", "--encoder", vittest.Write(t, 2))
 	other := vittest.WithOwnPixels(t, 1)
 	refused("image_mean in preprocessor_config.json must be [0.485", "--encoder", other)
-	if code, _, stderr := run(t, "run", encoderConfig(t, other), "--out", out); code == 0 || !strings.Contains(stderr, "image_mean") {
+	if code, _, stderr := run(t, "run", encoderConfig(t, base, other), "--out", out); code == 0 || !strings.Contains(stderr, "image_mean") {
 		t.Errorf("the run with other pixel means: exit code %d\n%s", code, stderr)
 	}
-	for _, args := range [][]string{{"--run", out}, {"--run", share, "--base", "testdata/base", "--encoder", vittest.Write(t, 1)}} {
+	for _, args := range [][]string{{"--run", out}, {"--run", share, "--base", base, "--encoder", vittest.Write(t, 1)}} {
 		again := t.TempDir()
 		succeeds(t, append([]string{"sample", "--own", "--out", again}, args...)...)
 		if !bytes.Equal(read(t, again, "samples.npz"), read(t, share, "samples.npz")) {
@@ -102,7 +118,7 @@ func TestAnEncoderThatOnlyTheOperatorHas(t *testing.T) {
 	testtier.Need(t, "starts a cluster of its own")
 	t.Parallel()
 	o, encoder, here, there := newOperated(t), vittest.Write(t, 1), t.TempDir(), t.TempDir()
-	config := encoderConfig(t, encoder)
+	config := encoderConfig(t, randomBase(t, 1, 8, 8), encoder)
 	succeeds(t, "run", config, "--test-seed", "7", "--out", here)
 	if code, _, stderr := o.run("submit", config, "--test-seed", "7"); code != 0 || !strings.Contains(stderr, "uploading the encoder") {
 		t.Fatal(code, stderr)

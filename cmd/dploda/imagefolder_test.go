@@ -21,12 +21,11 @@ import (
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 
-// oblongBase writes a small base for RGB images 40 high and 24 wide, with random
-// weights.
-func oblongBase(t *testing.T) string {
+// randomBase writes a small base for images of this shape, with the same random weights each time.
+func randomBase(t *testing.T, channels, height, width int) string {
 	t.Helper()
 	c := unet.Defaults()
-	c.SampleHeight, c.SampleWidth, c.InChannels, c.OutChannels, c.NumClassEmbeds = 20, 12, 12, 12, 5
+	c.SampleHeight, c.SampleWidth, c.InChannels, c.OutChannels, c.NumClassEmbeds = height/2, width/2, 4*channels, 4*channels, 5
 	c.BlockOutChannels, c.LayersPerBlock, c.NormNumGroups = []int{8, 8}, 1, 4
 	c.DownBlockTypes, c.UpBlockTypes = []string{"DownBlock2D", "DownBlock2D"}, []string{"UpBlock2D", "UpBlock2D"}
 	b, err := denoiser.NewBase(c, draws.New(draws.SeedKey(1, "oblong base")))
@@ -37,8 +36,8 @@ func oblongBase(t *testing.T) string {
 	if err := b.Save(folder); err != nil {
 		t.Fatal(err)
 	}
-	traits := `{"format": 1, "image": [3, 40, 24], "unshuffle": 2, "prediction_type": "v_prediction",
-		"beta_schedule": "squaredcos_cap_v2", "num_train_timesteps": 1000, "public_data": "none"}`
+	traits := fmt.Sprintf(`{"format": 1, "image": [%d, %d, %d], "unshuffle": 2, "prediction_type": "v_prediction",
+		"beta_schedule": "squaredcos_cap_v2", "num_train_timesteps": 1000, "public_data": "none"}`, channels, height, width)
 	if err := os.WriteFile(filepath.Join(folder, "dploda.json"), []byte(traits), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -135,7 +134,7 @@ func TestRunOnAnImageFolder(t *testing.T) {
 	folder, corrupt := oddFolder(t)
 	state, out := t.TempDir(), t.TempDir()
 	register(t, state, "patients")
-	config := folderConfig(t, oblongBase(t))
+	config := folderConfig(t, randomBase(t, 3, 40, 24))
 	command := []string{"run", config, "--data", folder, "--state", state, "--out", out, "--worker-processes"}
 
 	// namedToOwner runs the command, and takes away the one file that may name images.

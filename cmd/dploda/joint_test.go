@@ -82,6 +82,15 @@ func twoClasses(h hospital) []string {
 	return flags
 }
 
+// tinyClasses is twoClasses on a base of the least size, where the guide costs least.
+func tinyClasses(h hospital) []string {
+	flags := append(twoClasses(h), "--base", randomBase(h.t, 1, 8, 8))
+	if h.name == "north" {
+		flags = append(flags, "--size", "8")
+	}
+	return flags
+}
+
 var shortRun = []string{
 	"--set=finetune.steps=4", "--set=finetune.batch=32", "--set=sample.images=16", "--set=sample.steps=2", "--set=evaluate.epochs=1",
 	"--set=mixture.components=1", "--set=guide.steps=5",
@@ -121,9 +130,9 @@ func TestTwoMachinesAndAClusterTrainOneModel(t *testing.T) {
 	operate := func(args ...string) *process { return start(t, append(args, operator...)...) }
 	all, code := proposeJointRun(t, func(h hospital) []string {
 		if h.name == "east" {
-			return append(twoClasses(h), operator...)
+			return append(tinyClasses(h), operator...)
 		}
-		return twoClasses(h)
+		return tinyClasses(h)
 	}, "north", "south", "east")
 	north, south, east := all[0], all[1], all[2]
 
@@ -169,6 +178,7 @@ func TestTwoMachinesAndAClusterTrainOneModel(t *testing.T) {
 	for _, p := range []*process{start(t, south.runs()...), first, job} {
 		p.endsWith(0, "privacy spent")
 	}
+	first.says("from noisy counts at 3 sites")
 	operate("ledger", "export", "--out", east.path("run", "share", "ledger.export")).endsWith(0, "")
 	operate("ledger", "verify").endsWith(0, "north, .*of which this is east; h = 2 .*noise alone, the granted ε is")
 	for _, h := range all {
@@ -200,7 +210,7 @@ func TestTwoMachinesAndAClusterTrainOneModel(t *testing.T) {
 // Alone, neither site would get a score. Their classifiers differ, as on unlike devices.
 func TestSitesHaveOneScore(t *testing.T) {
 	t.Parallel()
-	all, code := proposeJointRun(t, twoClasses, "north", "south", "east")
+	all, code := proposeJointRun(t, lodaAlone, "north", "south", "east")
 	own := all[1].config()
 	own.Evaluate.LearningRate *= 2
 	all[1].write(own.Resolved(), "run.yaml")

@@ -62,7 +62,7 @@ func maskedImages(h hospital) []string {
 }
 
 func lodaAlone(h hospital) []string {
-	flags := slices.DeleteFunc(twoClasses(h), func(flag string) bool { return strings.Contains(flag, "mixture.") || strings.Contains(flag, "guide.") })
+	flags := slices.DeleteFunc(tinyClasses(h), func(flag string) bool { return strings.Contains(flag, "mixture.") || strings.Contains(flag, "guide.") })
 	if h.name == "north" {
 		flags = append(flags, "--method", "loda", "--trusted", "2")
 	}

@@ -160,10 +160,9 @@ func TestARelayOnTheUsersOwnNATS(t *testing.T) {
 
 // The vectors are as long as the default run's longest on colour images.
 func TestThirtySitesCostASiteNoMoreThanThree(t *testing.T) {
-	const dim = 100000
-	rounds := 3
+	dim, rounds := 30_000, 3
 	if testtier.Full(t) {
-		rounds = 20
+		dim, rounds = 100_000, 20
 	}
 	p, address := relayProcess(t, "--listen", "127.0.0.1:0")
 	few, many := addAtRelay(t, address, 3, dim, rounds), addAtRelay(t, address, 30, dim, rounds)

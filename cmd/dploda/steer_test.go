@@ -15,8 +15,8 @@ import (
 
 const guidedConfig = `
 name: guided
-data: {kind: idx, folder: FOLDER, public: true, nominal_size: 300, class_names: ["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"]}
-base: testdata/base
+data: {kind: idx, folder: FOLDER, public: true, nominal_size: 300, transform: {resize: [8, 8]}, class_names: ["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"]}
+base: BASE
 mixture: {format: 6, share: 0.3}
 guide: {format: 6, share: 0.6, steps: 8}
 adapter: {rank: 1}
@@ -27,20 +27,20 @@ evaluate: {classifiers: []}
 
 func TestSteerMeasuresWhatRealImagesLose(t *testing.T) {
 	t.Parallel()
-	folder, data, state := t.TempDir(), t.TempDir(), t.TempDir()
+	folder, data, state, base := t.TempDir(), t.TempDir(), t.TempDir(), randomBase(t, 1, 8, 8)
 	for split, n := range map[dataset.Split]int{dataset.Train: 320, dataset.Test: 20} {
 		if err := dataset.WriteIdx(data, split, drawn.Shapes(uint64(n), n)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	config, guided, out := filepath.Join(folder, "run.yaml"), filepath.Join(folder, "run"), filepath.Join(folder, "steered")
-	if err := os.WriteFile(config, []byte(strings.Replace(guidedConfig, "FOLDER", data, 1)), 0o600); err != nil {
+	if err := os.WriteFile(config, []byte(strings.NewReplacer("FOLDER", data, "BASE", base).Replace(guidedConfig)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if code, _, stderr := run(t, "run", config, "--out", guided, "--test-seed", "1"); code != 0 {
 		t.Fatalf("exit code %d\n%s", code, stderr)
 	}
-	args := []string{"steer", "--run", guided, "--base", "testdata/base", "--data", data, "--state", state, "--images", "16", "--features", "../../internal/nn/encoder/testdata/resnet18"}
+	args := []string{"steer", "--run", guided, "--base", base, "--data", data, "--state", state, "--images", "16", "--features", "../../internal/nn/encoder/testdata/resnet18"}
 	steer := func(more ...string) (r sampling.SteerReport) {
 		code, stdout, stderr := run(t, append(append(args, "--json"), more...)...)
 		if err := json.Unmarshal([]byte(stdout), &r); code != 0 || err != nil {
