@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/dploda/dploda/dp/plan"
+	_ "github.com/dploda/dploda/internal/testkit/testtier" // collects less
 )
 
 // history is what a reader of the accepted entries alone can count: the twin

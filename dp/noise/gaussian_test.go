@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"gonum.org/v1/gonum/stat/distuv"
+
+	_ "github.com/dploda/dploda/internal/testkit/testtier" // collects less
 )
 
 // Tests draw under fixed keys, so that they either always pass or always fail.

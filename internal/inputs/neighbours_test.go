@@ -251,6 +251,11 @@ func (w world) accepted(t *testing.T, dir string) world {
 	}
 }
 
+func TestMain(m *testing.M) {
+	testtier.Setup(2)
+	m.Run()
+}
+
 // TestAdjacentFoldersAreAdjacentDataSets: with one person or file more or less, a private run reads
 // exactly the same other images, labels and units, or it is refused. Public images, which are never
 // refused for this, show that the worlds do provoke faults.

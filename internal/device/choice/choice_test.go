@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/device/cuda/driver"
+	_ "github.com/dploda/dploda/internal/testkit/testtier" // collects less
 )
 
 func TestParse(t *testing.T) {

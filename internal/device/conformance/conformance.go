@@ -125,6 +125,7 @@ type fixture struct {
 	list     *device.OpList // of outputs
 	params   map[string][]float32
 	examples []example
+	wanted   []map[string][]float64 // the reference's outputs of each, once they have been compared
 }
 
 func newFixture(t T, dev device.Device, c Case) *fixture {
@@ -216,8 +217,10 @@ func (f *fixture) ran(t T) device.Stream {
 
 func (f *fixture) compareOutputs(t T, s device.Stream) {
 	t.Helper()
-	for lane, e := range f.examples {
-		want := f.evaluate(e, nil)
+	for _, e := range f.examples[len(f.wanted):] {
+		f.wanted = append(f.wanted, f.evaluate(e, nil))
+	}
+	for lane, want := range f.wanted {
 		for _, name := range slices.Sorted(maps.Keys(want)) { // the pinned hash depends on the order
 			compare(t, fmt.Sprintf("output %q of lane %d", name, lane), f.output(t, s, name, lane), want[name], f.within.Forward)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/phasetest"
 	"github.com/dploda/dploda/internal/phase/statistics/tokenmap"
+	_ "github.com/dploda/dploda/internal/testkit/testtier" // collects less
 	"github.com/dploda/dploda/model/pretrained"
 )
 

@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/phasetest"
+	_ "github.com/dploda/dploda/internal/testkit/testtier" // collects less
 	"github.com/dploda/dploda/model/pretrained"
 )
 

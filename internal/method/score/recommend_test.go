@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/labelprobe"
 	"github.com/dploda/dploda/internal/phase/section"
+	_ "github.com/dploda/dploda/internal/testkit/testtier" // collects less
 	"github.com/dploda/dploda/model/pretrained"
 )
 

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	_ "github.com/dploda/dploda/internal/testkit/testtier" // collects less
 )
 
 func TestSitesGetTheSumOfTheirVectors(t *testing.T) {

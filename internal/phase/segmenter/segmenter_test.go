@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/phase/section"
+	_ "github.com/dploda/dploda/internal/testkit/testtier" // collects less
 )
 
 const height, width = 24, 32

@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/internal/system/watch"
+	_ "github.com/dploda/dploda/internal/testkit/testtier" // collects less
 	"github.com/dploda/dploda/model/pretrained"
 )
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/device/cpu"
+	_ "github.com/dploda/dploda/internal/testkit/testtier" // collects less
 	"github.com/dploda/dploda/model/pretrained"
 )
 
