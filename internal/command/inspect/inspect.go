@@ -114,9 +114,11 @@ var fileFormats = []fileFormat{
 	{begins(statementTitle), regexp.MustCompile(`^PRIVACY\.md$`), inspectStatementText},
 	{nil, regexp.MustCompile(`\.ya?ml$`), inspectConfig},
 	{nil, regexp.MustCompile(`^table\.(md|tex)$`), note("comparison-table", "a comparison's table, for a paper; results.json beside it has its figures")},
-	{nil, regexp.MustCompile(`^(pipeline|guide|mixture|labels)\.py$`), note("pipeline-code", "code by which diffusers draws images from this folder")},
+	{nil, regexp.MustCompile(`^(pipeline|guide|mixture|labels|prototypes|monai_networks)\.py$`), note("pipeline-code", "code by which diffusers draws images from this folder")},
 	{nil, regexp.MustCompile(`^README\.md$`), note("card", "a description of the folder that it is in, such as a data set card")},
 	{nil, regexp.MustCompile(`^(metadata|origins)\.csv$`), note("image-table", "the labels or origins of the images beside it")},
+	{nil, regexp.MustCompile(`^SHA256SUMS$`), note("file-list", "the hashes of all other files in this folder, which 'dploda ledger verify' checks")},
+	{nil, regexp.MustCompile(`^LICENSE-BASE\.txt$`), note("licence", "the licence of the base model")},
 	{nil, regexp.MustCompile(`^\.dploda\.sha256$`), note("record", "the hashes by which dploda tells its own files in this folder from yours")},
 	{nil, regexp.MustCompile(`^lock$`), note("lock", "a lock, held by the process that works in this folder")},
 	{nil, regexp.MustCompile(`^place$`), note("place", "where a state folder was last written to, by which a copy of it is known")},
@@ -146,6 +148,9 @@ func inspectFile(path string, size int64) (facts, error) {
 	}
 	if m := keyName.FindStringSubmatch(name); m != nil {
 		return &secretFacts{header{"run-secret", path}, m[1]}, nil
+	}
+	if isTextFile(path) {
+		return inspectTextPart(path)
 	}
 	head, err := readHead(path)
 	if err != nil {
@@ -212,6 +217,8 @@ func inspectKnownFolder(path string, entries []fs.DirEntry) (facts, error) {
 	switch {
 	case disk.Exists(path, "run.json"):
 		return inspectRun(path)
+	case isTextFolder(path):
+		return inspectTextPart(path)
 	case isAutoencoder(path):
 		return inspectAutoencoder(path)
 	case pretrained.IsFolder(path) && !disk.Exists(path, "report.json"): // a run's share/ holds more than a network

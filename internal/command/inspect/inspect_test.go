@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"image"
 	"image/png"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -16,7 +17,11 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/data/images"
 	"github.com/dploda/dploda/internal/data/regions"
+	"github.com/dploda/dploda/internal/format/bases"
 	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/format/sums"
+	"github.com/dploda/dploda/internal/testkit/familytest"
+	"github.com/dploda/dploda/model/pretrained"
 )
 
 // A base by name, as configs name it.
@@ -45,6 +50,28 @@ func TestEveryFileOfPairsIsKnown(t *testing.T) {
 			t.Errorf("%s: %v, %v", text, err, errInspect)
 		}
 	}
+}
+
+// A share has parts in other libraries' formats, and only its network's config.json is a denoiser's.
+func TestKnowsThePartsOfEveryFamilysShare(t *testing.T) {
+	base, err := pretrained.Load(familytest.StableDiffusion(t))
+	must(t, err)
+	share := t.TempDir()
+	must(t, base.Save(share))
+	put(t, share, "report.json", []byte(`{"epsilon_budget": 1, "trained_parameters": 1}`))
+	put(t, share, sums.File, nil)
+	put(t, share, bases.LicenceFile, nil)
+	put(t, share, "monai_networks.py", nil)
+	put(t, share, pretrained.PipelineIndex, []byte(`{"_class_name": ["pipeline", "DplodaPipeline"], "monai": "unet", "scheduler": []}`))
+	for family, config := range familytest.Configs {
+		put(t, share, family+".json", []byte(config))
+	}
+	must(t, filepath.WalkDir(share, func(path string, _ fs.DirEntry, err error) error {
+		if _, text, err := Path(path); err != nil || strings.Contains(text, "not known") {
+			t.Errorf("%s%v", text, err)
+		}
+		return err
+	}))
 }
 
 // TestUnitsBesideClassColumns: the units of images are found where each class has a column, too.

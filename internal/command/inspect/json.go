@@ -35,6 +35,7 @@ var jsonKinds = []struct {
 	{[]string{"prediction_type", "unshuffle"}, inspectTraits},
 	{[]string{"latent_channels"}, inspectAutoencoderConfig},
 	{[]string{"block_out_channels"}, inspectNetwork},
+	{[]string{"_class_name", "num_res_blocks"}, inspectNetwork}, // MONAI's
 	{[]string{"adapter_sha256", "turn"}, inspectSampled},
 	{[]string{"format", "config_hash"}, inspectRunMark},
 	{[]string{"seconds"}, inspectTimings},
@@ -42,7 +43,7 @@ var jsonKinds = []struct {
 	{[]string{"rows", "cells_left"}, inspectComparison},
 	{[]string{"results_sha256", "cells"}, jsonNote("comparison-statement", "the privacy statement of a comparison; check it with 'dploda ledger verify'")},
 	{[]string{"format", "sample", "evaluate"}, jsonNote("devices", "the device types that drew a stage's images and trained its classifiers")},
-	{[]string{"_class_name", "unet", "scheduler"}, jsonNote("pipeline-index", "the parts and settings by which diffusers draws images from this folder")},
+	{[]string{"_class_name", "scheduler"}, jsonNote("pipeline-index", "the parts and settings by which diffusers draws images from this folder")},
 	{[]string{"_class_name", "num_train_timesteps"}, jsonNote("scheduler", "the noise schedule of the network beside it, for diffusers")},
 	{[]string{"peft_type", "target_modules"}, jsonNote("peft-config", "how PEFT attaches the adapter beside it")},
 }
