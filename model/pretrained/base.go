@@ -336,9 +336,6 @@ func (b *Base) check(label string) error {
 	if grid != (device.Shape{C: c.OutChannels, H: c.Height, W: c.Width}) {
 		return fmt.Errorf("base %s: %s's image and codec do not fit %s's channels and sample_size", label, traitsFile, denoiser.ConfigFile)
 	}
-	if b.PrototypeChannel() && c.Height != c.Width {
-		return fmt.Errorf("base %s: prototypes need a square sample_size", label)
-	}
 	_, err := b.Traits.Tables()
 	if err = errors.Join(b.Traits.Prediction.Validate(), err); err != nil {
 		return fmt.Errorf("base %s: %w", label, err)

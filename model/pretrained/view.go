@@ -14,8 +14,8 @@ func (b *Base) For(image []int) (*Base, error) {
 	switch {
 	case len(image) == 0 || slices.Equal(image, own[:]):
 		return b, nil
-	case !b.Resizable() && b.Text == nil:
-		return nil, fmt.Errorf("base %s has an autoencoder, a prototype channel, an encoder or public images, and so takes images of %dx%dx%d only", b.Source, own[0], own[1], own[2])
+	case b.tiedToShape() && b.Text == nil:
+		return nil, fmt.Errorf("base %s has an autoencoder, an encoder or public images, and so takes images of %dx%dx%d only", b.Source, own[0], own[1], own[2])
 	case len(image) != 3 || !b.takesChannels(image[0]):
 		return nil, fmt.Errorf("base %s is for images of %dx%dx%d, and cannot take the channels of %v", b.Source, own[0], own[1], own[2], image)
 	case min(image[1], image[2]) < 1 || image[1]%multiple != 0 || image[2]%multiple != 0:
@@ -48,10 +48,11 @@ func (b *Base) ForThumbnails(image, size []int) (*Base, error) {
 // Thumbnails returns the base for the images that its network works on. That is b, unless ForThumbnails made it.
 func (b *Base) Thumbnails() *Base { return cmp.Or(b.thumbnails, b) }
 
-// Resizable reports that nothing in the base is tied to the shape of its images.
-func (b *Base) Resizable() bool {
-	return b.Autoencoder == nil && !b.PrototypeChannel() && b.Encoder == nil && b.Public == nil
-}
+// Resizable reports a base for images of any shape. One with a prototype channel is made for its own, and takes
+// another size only where a config asks for it.
+func (b *Base) Resizable() bool { return !b.tiedToShape() && !b.PrototypeChannel() }
+
+func (b *Base) tiedToShape() bool { return b.Autoencoder != nil || b.Encoder != nil || b.Public != nil }
 
 // SideMultiple divides every height and width that the network can take.
 func (b *Base) SideMultiple() int { return b.pixelsPerCell() * b.Layout().SideMultiple }

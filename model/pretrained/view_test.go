@@ -28,11 +28,15 @@ func TestABaseForOtherImages(t *testing.T) {
 	if _, err := base.For([]int{3, 30, 32}); err == nil || !strings.Contains(err.Error(), "multiples of 4") {
 		t.Errorf("a side of 30: %v", err)
 	}
-	demo, err := Load("builtin:demo")
-	if err != nil {
+	if base, err = Load(Small); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := demo.For([]int{1, 32, 32}); err == nil || !strings.Contains(err.Error(), "1x28x28 only") {
-		t.Errorf("a base with a prototype channel: %v", err)
+	if view, err = base.For([]int{1, 16, 32}); err != nil || view.check(Small) != nil {
+		t.Errorf("a base with a prototype channel does not take another size: %v", err)
+	}
+	tied := *base
+	tied.Public = new(PublicImages)
+	if _, err := tied.For([]int{1, 32, 32}); err == nil || !strings.Contains(err.Error(), "1x28x28 only") {
+		t.Errorf("a base with public images: %v", err)
 	}
 }

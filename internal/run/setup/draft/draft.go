@@ -31,7 +31,7 @@ import (
 // Options are what `dploda init` is told besides the folder.
 type Options struct {
 	Name    string  // of run and data domain; "": the folder's
-	Base    string  // "": pretrained.General
+	Base    string  // "": pretrained.General, or see preferSmallBase
 	Size    int     // of the images' longer side, on a base that takes several; 0: their own, up to usualSize
 	Epsilon float64 // of the run
 	Delta   float64 // 0: chosen from the nominal size
@@ -380,16 +380,19 @@ func (d *draft) choose() (err error) {
 	if d.base.Text != nil { // which knows more than a mixture of its latents would learn
 		d.Method = cmp.Or(d.Method, methodLoDA)
 	}
-	if d.source, err = fromConfig(d.base.Source, d.Beside); err != nil {
-		return err
-	}
-	d.source = cmp.Or(d.BaseName, d.source)
 	if d.folder, err = fromConfig(cmp.Or(d.dir, d.found.Folder), d.Beside); err != nil {
 		return err
 	}
 	if err := d.fitImages(); err != nil {
 		return terminal.Usage(err)
 	}
+	if err := d.preferSmallBase(); err != nil {
+		return err
+	}
+	if d.source, err = fromConfig(d.base.Source, d.Beside); err != nil {
+		return err
+	}
+	d.source = cmp.Or(d.BaseName, d.source)
 	return d.chooseSettings()
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/model/pretrained"
 )
 
 // methodLoDA is DP-LoDA as Liu et al. published it, under its name in `dploda compare`.
@@ -21,14 +22,32 @@ const maxLoDASteps = 320
 // root of its input channels, and Adam's steps do not. Source: that reasoning, and no trial.
 const shippedChannels, wideChannels = 64, 256
 
+// preferSmallBase gives DP-LoDA the base that was made for the run's shape, if the owner has named none. It has learnt whole
+// objects, which adapters alone must draw, and the general one mostly textures. The shape is public, so the choice costs no ε.
+// A joint run's shape is known once it is settled.
+func (d *draft) preferSmallBase() error {
+	if d.Method != methodLoDA || d.Base != "" || d.Proposal && d.sites == nil {
+		return nil
+	}
+	small, err := pretrained.Load(pretrained.Small)
+	if err == nil && small.Traits.Image == d.base.Traits.Image {
+		d.base = small
+	}
+	return err
+}
+
 // lodaAlone changes the default settings to adapters alone, which draw from pure noise. The values are those
-// of the measured runs (docs/results/paper.md). channels are those of the base's widest level.
-func lodaAlone(s *config.RunSpec, channels int, grouped bool) {
+// of the measured runs (docs/results/paper.md). channels are those of the base's widest level, and unshuffle is its codec's factor.
+func lodaAlone(s *config.RunSpec, channels, unshuffle int, grouped bool) {
 	const (
-		batch, steps, rate = 512, 200, 0.02
+		steps, rate = 200, 0.02
 		// In units times ε: less lowers the learning rate, and more allows twice the rank.
 		signalForRate, signalForRank = 60_000, 500_000
 	)
+	batch := 512
+	if channels <= shippedChannels && unshuffle > 1 { // a gradient takes less than half the time
+		batch *= 2
+	}
 	a, f, signal := &s.Adapter, &s.Finetune, float64(s.Nominal())*s.Privacy.Epsilon
 	s.Mixture, s.Guide, s.Regions = nil, nil, nil
 	f.LabelDrop = 0 // sampling uses no guidance

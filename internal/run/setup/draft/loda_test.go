@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/run/runplan"
 	"github.com/dploda/dploda/internal/run/setup/forecast"
+	"github.com/dploda/dploda/model/pretrained"
 )
 
 func TestLoDAAloneSuitsUnitsAndHours(t *testing.T) {
@@ -43,10 +44,33 @@ func TestLoDAAloneSuitsUnitsAndHours(t *testing.T) {
 	refuses(t, twoClasses(t), Options{Epsilon: 8, Nominal: 300, Method: methodLoDA, Encoder: "dinov2"}, "--encoder needs")
 }
 
+func TestLoDAAloneTakesTheBaseOfItsShape(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		Options
+		base  string
+		batch int
+	}{
+		{Options{Method: methodLoDA, Size: 28}, pretrained.Small, 1024},
+		{Options{Method: methodLoDA, Size: 28, Channels: dataset.RGB}, pretrained.General, 512},
+		{Options{Method: methodLoDA, Size: 28, Base: pretrained.General}, pretrained.General, 512},
+		{Options{Method: methodLoDA, Size: 28, Proposal: true}, pretrained.General, 512}, // another site may have colour
+		{Options{Size: 28}, pretrained.General, 96},
+	} {
+		o := c.Options
+		o.SkipChecks, o.Epsilon, o.Nominal = "nominal_size", 10, 60_000
+		d, err := New(t.Context(), twoClasses(t), o)
+		must(t, err)
+		if !strings.Contains(string(d.Content), fmt.Sprintf("base: %q", c.base)) || d.Spec.Finetune.Batch != c.batch {
+			t.Errorf("%+v has a batch of %d:\n%s", c, d.Spec.Finetune.Batch, d.Content)
+		}
+	}
+}
+
 func TestAWideBaseLearnsMoreSlowly(t *testing.T) {
 	for channels, want := range map[int]float64{256: 0.02, 1024: 0.005} {
 		s := config.RunSpec{Data: config.Data{NominalSize: 25_000}, Privacy: config.Privacy{Epsilon: 10}}
-		if lodaAlone(&s, channels, false); s.Finetune.LearningRate != want {
+		if lodaAlone(&s, channels, 1, false); s.Finetune.LearningRate != want {
 			t.Errorf("%d channels: the rate is %v, not %v", channels, s.Finetune.LearningRate, want)
 		}
 	}
@@ -58,7 +82,7 @@ func TestOnlyAWideTextToImageBaseGetsThePublishedRecipe(t *testing.T) {
 		1280: "[attention] of rank 4 at 0.002, times [0 1] to the 1; dpm++ with guidance 1 and label drop 0.1",
 	} {
 		s := config.RunSpec{Data: config.Data{NominalSize: 25_000}, Privacy: config.Privacy{Epsilon: 10}, Adapter: config.Adapter{Rank: 4, Alpha: 4}}
-		lodaAlone(&s, channels, false)
+		lodaAlone(&s, channels, 1, false)
 		textToImage(&s, channels)
 		a, f := s.Adapter, s.Finetune
 		got := fmt.Sprintf("%v of rank %d at %v, times %v to the %v; %s with guidance %v and label drop %v",

@@ -93,7 +93,7 @@ func setTuned(r *phase.Run, grouped bool) error {
 	}
 	channels := slices.Max(r.Base.Layout().Levels)
 	if adaptersAlone {
-		lodaAlone(s, channels, grouped)
+		lodaAlone(s, channels, r.Base.Traits.Unshuffle, grouped)
 	}
 	if r.Base.Text != nil {
 		textToImage(s, channels)
