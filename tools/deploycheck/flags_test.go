@@ -112,5 +112,5 @@ func TestFlagsExist(t *testing.T) {
 }
 
 func has(help, flag string) bool {
-	return regexp.MustCompile(`(?m)^\s+(-\w, )?` + flag + `( |$)`).MatchString(help)
+	return regexp.MustCompile(`(?m)^\s+(-\w, )?` + flag + `([ []|$)`).MatchString(help)
 }
