@@ -19,17 +19,13 @@ import (
 
 // outputs are the files that are written, from the repository's root, and what makes each.
 var outputs = map[string]func(root fs.FS, name string) ([]byte, error){
-	"README.md":                             fill,
-	"docs/results/regions.md":               fill,
-	"docs/results/sites.md":                 fill,
-	"docs/results/README.md":                fill,
-	"docs/results/paper.md":                 fill,
-	"docs/results/claims/mnist/steps.svg":   drawCurves,
-	"docs/results/claims/blood32/steps.svg": drawCurves,
-	"docs/results/units/cifar10.svg":        drawUnits,
-	"docs/results/units/histology.svg":      drawUnits,
-	"docs/results/paper/cifar10.svg":        drawSizes,
-	"docs/results/paper/mnist.svg":          drawSizes,
+	"README.md":                        fill,
+	"docs/results/regions.md":          fill,
+	"docs/results/sites.md":            fill,
+	"docs/results/README.md":           fill,
+	"docs/results/paper.md":            fill,
+	"docs/results/units/cifar10.svg":   drawUnits,
+	"docs/results/units/histology.svg": drawUnits,
 }
 
 func main() {

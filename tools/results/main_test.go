@@ -4,11 +4,8 @@ import (
 	"bytes"
 	"io/fs"
 	"os"
-	"slices"
 	"testing"
 	"testing/fstest"
-
-	"github.com/dploda/dploda/internal/format/plots"
 )
 
 func TestThePagesAgreeWithTheReports(t *testing.T) {
@@ -69,25 +66,5 @@ func TestRepeatedRunsShowTheirRange(t *testing.T) {
 	r := record{Synthetic: figures{CNN: 2, Probe: 7.1}, Repeats: []figures{{CNN: 3, Probe: 7.2}, {CNN: 1, Probe: 6.9}}, Real: figures{CNN: 5, Probe: 9}}
 	if got, want := r.beside("%.0f", cnn)+", "+r.beside("%.0f", probe), "1 to 3 (5), 7 (9)"; got != want {
 		t.Errorf("got %s, want %s", got, want)
-	}
-}
-
-func TestACurveHasOneCellsRunsByRisingSteps(t *testing.T) {
-	got, err := curve(fstest.MapFS{
-		"loda.json":           {Data: []byte(`{"steps": 140, "classifier_accuracy": 0.5}`)},
-		"loda-280.json":       {Data: []byte(`{"steps": 280, "classifier_accuracy": 0.75}`)},
-		"loda-tenth-280.json": {Data: []byte(`{"steps": 280, "classifier_accuracy": 0.25}`)},
-	}, "loda")
-	want := []plots.Point{{X: 140, Y: 50, Low: 50, High: 50}, {X: 280, Y: 75, Low: 75, High: 75}}
-	if err != nil || !slices.Equal(got, want) {
-		t.Errorf("got %v, %v, want %v", got, err, want)
-	}
-}
-
-func TestSizesRiseByNumberAndNotByText(t *testing.T) {
-	got, err := bySize(fstest.MapFS{"a.json": {Data: []byte(`{"from_scratch": {"10000": 0.75, "625": 0.5}}`)}}, "a.json")
-	want := []plots.Point{{X: 625, Y: 50, Low: 50, High: 50}, {X: 10000, Y: 75, Low: 75, High: 75}}
-	if err != nil || !slices.Equal(got, want) {
-		t.Errorf("got %v, %v, want %v", got, err, want)
 	}
 }

@@ -142,7 +142,7 @@ func (c configFile) alike(section string, run configFile) bool {
 }
 
 // rarelyEdited are the sections that a command writes, that diffusers documents, or that only built-in bases use.
-var rarelyEdited = []string{"sites", "unet", "train.condition_mix", "train.handwriting"}
+var rarelyEdited = []string{"data.annotations.columns", "sites", "unet", "train.condition_mix", "train.handwriting"}
 
 // describeSection gives a heading, a sentence, and a table or only the keys' names.
 func (c configFile) describeSection(k key, run configFile) string {
