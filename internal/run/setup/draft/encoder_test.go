@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/nn/vit/vittest"
@@ -26,8 +25,6 @@ func (h *encoderHub) Download(name string) (folder, pinned string, err error) {
 }
 
 func TestWhichDraftsGetTheEncoder(t *testing.T) {
-	defer func(before time.Duration) { measureTime = before }(measureTime)
-	measureTime = 100 * time.Millisecond
 	folder := vittest.Write(t, 1)
 	for _, c := range []struct {
 		Options

@@ -17,8 +17,11 @@ import (
 
 const maxSteps, maxCopies, microBatch = 900, 16, 32
 
-// measureTime is how long this machine is benchmarked. Tests shorten it.
+// measureTime is how long this machine is benchmarked.
 var measureTime = 4 * time.Second
+
+// measureRates is replaced by tests.
+var measureRates = forecast.Measure
 
 // measure is the time of the draft's run on this machine.
 func (d *draft) measure(ctx context.Context) (*forecast.Hours, error) {
@@ -29,7 +32,7 @@ func (d *draft) measure(ctx context.Context) (*forecast.Hours, error) {
 	if r, err = r.AtEpsilon(d.Epsilon); err != nil {
 		return nil, terminal.Usage(err)
 	}
-	rates, err := forecast.Measure(ctx, r, measureTime)
+	rates, err := measureRates(ctx, r, measureTime)
 	if err != nil {
 		return nil, err
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/dploda/dploda/internal/nn/vit/vittest"
 	"github.com/dploda/dploda/model/pretrained"
@@ -33,8 +32,6 @@ func (h fakeHub) Download(name string) (folder, pinned string, err error) {
 
 // A year is enough for the published base on any machine.
 func TestAmpleHoursNameThePublishedBase(t *testing.T) {
-	defer func(before time.Duration) { measureTime = before }(measureTime)
-	measureTime = 100 * time.Millisecond
 	two, ten := twoClasses(t), t.TempDir()
 	for i := range 20 {
 		writePNG(t, filepath.Join(ten, fmt.Sprint(i%10), fmt.Sprintf("%d.png", i)), 32, 32, true, uint8(i))
@@ -61,8 +58,6 @@ func TestAmpleHoursNameThePublishedBase(t *testing.T) {
 }
 
 func TestHoursBuyNoLargeBaseBesideTheEncoder(t *testing.T) {
-	defer func(before time.Duration) { measureTime = before }(measureTime)
-	measureTime = 100 * time.Millisecond
 	d, err := New(t.Context(), twoClasses(t), Options{Size: 28, Hub: fakeHub{}, Encoder: vittest.Write(t, 1), SkipChecks: "nominal_size", Epsilon: 8, Nominal: 30_000, Hours: 9000})
 	must(t, err)
 	if d.Spec.Base != pretrained.General || d.Spec.Encoder() == "" {

@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/data/survey"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // labelledFolder has six images of each of 20 patients. label writes their table, with each patient's cells.
@@ -37,8 +38,9 @@ func withLabels(columns ...string) Options {
 // Whatever one patient's cell holds, the labels are declared alike, or the owner is asked.
 func TestOnePatientDecidesNoLabel(t *testing.T) {
 	dir, label := labelledFolder(t)
-	for _, usual := range [][2]string{{"0", "1"}, {"-1", "1"}, {"1", ""}, {"blue", "light blue"}, {"red", "red|blue"}, {"No", "Yes"}, {"x", ""}, {"['a']", "[]"}} {
-		for _, columns := range [][]string{{"x"}, {"dx", "x"}} {
+	full := testtier.Full(t)
+	for i, usual := range [][2]string{{"0", "1"}, {"-1", "1"}, {"1", ""}, {"blue", "light blue"}, {"red", "red|blue"}, {"No", "Yes"}, {"x", ""}, {"['a']", "[]"}} {
+		for j, columns := range [][]string{{"x"}, {"dx", "x"}} {
 			declare := func(odd string) (string, error) {
 				label("x", func(p int) string { return map[bool]string{true: `"` + odd + `"`, false: usual[p%2]}[p == 0] })
 				d, err := surveyData(dir, withLabels(columns...))
@@ -49,7 +51,10 @@ func TestOnePatientDecidesNoLabel(t *testing.T) {
 			}
 			want, err := declare(usual[0])
 			must(t, err)
-			for _, odd := range []string{"", "0", "-1", "Yes", "light", "blue", "0|1", "No Finding", "no", "YES", "X", "Blue", "('a', 'b')", "red\tblue"} {
+			for k, odd := range []string{"", "0", "-1", "Yes", "light", "blue", "0|1", "No Finding", "no", "YES", "X", "Blue", "('a', 'b')", "red\tblue"} {
+				if (i+j+k)%2 == 1 && !full { // each odd cell is still tried among each pair
+					continue
+				}
 				if got, err := declare(odd); err == nil && got != want {
 					t.Errorf("%q among %q turns %s into %s", odd, usual, want, got)
 				}
