@@ -302,7 +302,10 @@ func (s *testSite) complete(id jobs.ID) {
 		return true
 	}
 	for !s.job(id).State.Ended() {
-		s.eventually("the job advances or ends", func() bool { return s.job(id).State.Ended() || advances() })
+		s.eventually("the job advances or ends", func() bool {
+			time.Sleep(100 * time.Millisecond) // or asking costs more than the job
+			return s.job(id).State.Ended() || advances()
+		})
 	}
 	if j := s.job(id); j.State != jobs.Completed {
 		s.t.Fatalf("the job is %s: %s", j.State, j.Text)
