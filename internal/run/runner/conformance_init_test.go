@@ -1,12 +1,14 @@
 package runner
 
 import (
+	"context"
 	"slices"
 	"testing"
 
 	"github.com/dploda/dploda/internal/command/audit/canaries"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/run/runplan"
+	"github.com/dploda/dploda/internal/system/watch"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
@@ -47,7 +49,7 @@ func eachInit(t *testing.T, test func(*testing.T, *subject)) {
 	}
 }
 
-// A run is killed in the middle of each phase.
+// One run is killed in the middle of each phase.
 func TestInitsMethodResumesAfterAKill(t *testing.T) {
 	testtier.Need(t, "a run for each phase")
 	t.Parallel()
@@ -55,5 +57,24 @@ func TestInitsMethodResumesAfterAKill(t *testing.T) {
 	r, err := runplan.Resolve(spec)
 	must(t, err)
 	o := RunOptions{Out: t.TempDir(), State: t.TempDir(), TestSeed: new(uint64(1))}
-	resumeAfterKills(t, spec, o, r.Mechanisms, true)
+	want := finishedFiles(t, spec, o, nil)
+	var left map[string][]byte // by the last kill
+	for _, m := range r.Mechanisms {
+		replaceFiles(t, o.Out, left)
+		left = nil
+		ctx, stop := context.WithCancel(t.Context())
+		_, err := Run(ctx, spec, o, onProgress{do: func(p watch.Progress) {
+			if p.Stage == m.Phase && p.Done >= m.Steps/2 && left == nil {
+				left = filesUnder(t, o.Out)
+				stop()
+			}
+		}})
+		if stop(); left == nil {
+			t.Fatalf("the run ends before the middle of %s: %v", m.Phase, err)
+		}
+	}
+	replaceFiles(t, o.Out, left)
+	if names := differing(want, finishedFiles(t, spec, o, nil)); len(names) > 0 {
+		t.Errorf("the run ends with other %v", names)
+	}
 }

@@ -55,7 +55,11 @@ var mayBeUnreached = map[string]string{
 func TestConformanceReachesAllPrivateCode(t *testing.T) {
 	testtier.Need(t, "builds this package's tests again, with coverage")
 	profile := filepath.Join(t.TempDir(), "profile")
-	goCommand(t, "test", "-vet=off", "-run=^TestPhasesHaveTheirSensitivity$", "-coverpkg="+strings.Join(privatePackages, ","), "-coverprofile="+profile, ".")
+	args := []string{"test", "-vet=off", "-run=^TestPhasesHaveTheirSensitivity$", "-coverpkg=" + strings.Join(privatePackages, ","), "-coverprofile=" + profile}
+	for _, tree := range []string{"internal/run", "pipeline"} { // these are compiled again too, and compute little
+		args = append(args, "-gcflags="+module+tree+"/...=-N -l -dwarf=false")
+	}
+	goCommand(t, append(args, ".")...)
 	unreached := map[string]bool{} // by FILE:LINE
 	for line := range strings.Lines(string(fileOf(t, profile))) {
 		file, block, _ := strings.Cut(line, ":")

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -144,7 +145,13 @@ var samplingTimes = regexp.MustCompile(`("(sample|classifier)":|"samples_per_sec
 // Two runs whose learners get the same sums leave the same files, though the second has other
 // images, fewer of them, and none of one class.
 func TestPhasesLeaveOnlyWhatWasReleased(t *testing.T) {
-	eachExample(t, func(t *testing.T, spec *config.RunSpec, own phase.Info) {
+	full := testtier.Full(t)
+	eachExample(t, func(t *testing.T, spec *config.RunSpec, _ phase.Info) {
+		if name := path.Base(t.Name()); (name == "guide" || name == "mixture") && !full {
+			return // the examples of labels, of regions and of the linear classifier have these phases too
+		}
+		r, err := runplan.Load(spec, spec.Base)
+		must(t, err)
 		released := map[string][]int32{}
 		left := func(images dataset.Dataset) map[string][]byte {
 			o := withTable(t, spec, onPrivate(t, images), images)
@@ -163,12 +170,15 @@ func TestPhasesLeaveOnlyWhatWasReleased(t *testing.T) {
 			share := filepath.Join(o.Out, "share")
 			s, err := results.ReadStatement(share)
 			must(t, err)
-			if own.File != "" && !strings.Contains(strings.Join(s.OtherUses, "\n"), own.File) {
-				t.Errorf("the statement does not say what %s holds", own.File)
-			}
 			files := filesUnder(t, share)
-			if own.File != "" && (s.CheckFile(own.File, files[own.File]) != nil || s.CheckFile(own.File, nil) == nil) {
-				t.Errorf("the statement does not hold the hash of %s", own.File)
+			for _, p := range r.Phases {
+				file := p.About().File
+				if file != "" && !strings.Contains(strings.Join(s.OtherUses, "\n"), file) {
+					t.Errorf("the statement does not say what %s holds", file)
+				}
+				if file != "" && (s.CheckFile(file, files[file]) != nil || s.CheckFile(file, nil) == nil) {
+					t.Errorf("the statement does not hold the hash of %s", file)
+				}
 			}
 			delete(files, "SHA256SUMS") // a function of the others
 			files["metrics.jsonl"] = fileOf(t, o.Out, "metrics.jsonl")
@@ -185,26 +195,13 @@ func TestPhasesLeaveOnlyWhatWasReleased(t *testing.T) {
 	})
 }
 
-// snapshots copies the run folder, as a kill would leave it, whenever a phase has come a step further.
-type snapshots struct {
+// onProgress is an observer.
+type onProgress struct {
 	watch.Quiet
-	t       *testing.T
-	folder  string
-	of      []plan.Mechanism
-	halfway bool // one for each mechanism
-	taken   map[string]map[string][]byte
+	do func(watch.Progress)
 }
 
-func (s snapshots) Progress(p watch.Progress) {
-	at := fmt.Sprintf("%s after %d steps", p.Stage, p.Done)
-	if s.halfway {
-		at = p.Stage
-	}
-	due := func(m plan.Mechanism) bool { return m.Phase == p.Stage && (!s.halfway || p.Done >= m.Steps/2) }
-	if s.taken[at] == nil && slices.ContainsFunc(s.of, due) {
-		s.taken[at] = filesUnder(s.t, s.folder)
-	}
-}
+func (o onProgress) Progress(p watch.Progress) { o.do(p) }
 
 // From what is on the disk at any step, a run goes on to the same files. Test mode fixes the noise,
 // and keeps the ledger in the run folder.
@@ -223,36 +220,44 @@ func TestPhasesResumeAfterAKillAtEveryStep(t *testing.T) {
 			must(t, os.WriteFile(filepath.Join(o.Data, "test.csv"), slices.Concat(lines[:10]...), 0o600))
 			must(t, os.WriteFile(filepath.Join(o.Data, images.MetadataCSV), slices.Concat(slices.Delete(lines, 1, 10)...), 0o600))
 		}
-		resumeAfterKills(t, spec, o, own.Mechanisms, false)
+		snapshots := map[string]map[string][]byte{} // of the run folder, as a kill would leave it
+		want := finishedFiles(t, spec, o, onProgress{do: func(p watch.Progress) {
+			at := fmt.Sprintf("%s after %d steps", p.Stage, p.Done)
+			if snapshots[at] == nil && slices.ContainsFunc(own.Mechanisms, func(m plan.Mechanism) bool { return m.Phase == p.Stage }) {
+				snapshots[at] = filesUnder(t, o.Out)
+			}
+		}})
+		if len(snapshots) < max(2, len(own.Mechanisms)) {
+			t.Fatalf("only %d steps were seen", len(snapshots))
+		}
+		for at, files := range snapshots {
+			replaceFiles(t, o.Out, files)
+			if names := differing(want, finishedFiles(t, spec, o, nil)); len(names) > 0 {
+				t.Errorf("killed in %s, the run ends with other %v", at, names)
+			}
+		}
 	})
 }
 
-// resumeAfterKills kills a run after every step of some mechanisms, or halfway through each.
-func resumeAfterKills(t *testing.T, spec *config.RunSpec, o RunOptions, in []plan.Mechanism, halfway bool) {
-	finish := func(obs watch.Observer) map[string][]byte {
-		report, err := Run(t.Context(), spec, o, obs)
-		must(t, err)
-		files := filesUnder(t, filepath.Join(o.Out, "share"))
-		delete(files, results.PageFile)
-		delete(files, "SHA256SUMS") // it has the hashes of the reports, with their times
-		report.History, report.Seconds, report.ImagesPerSecond, report.SamplesPerSec = nil, nil, 0, 0
-		files["report.json"], err = report.JSON()
-		must(t, errors.Join(err, os.RemoveAll(o.Out)))
-		return files
-	}
-	killed := snapshots{t: t, folder: o.Out, of: in, halfway: halfway, taken: map[string]map[string][]byte{}}
-	want := finish(killed)
-	if len(killed.taken) < max(2, len(in)) {
-		t.Fatalf("only %d steps were seen", len(killed.taken))
-	}
-	for at, files := range killed.taken {
-		for name, content := range files {
-			path := filepath.Join(o.Out, name)
-			must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o600)))
-		}
-		if names := differing(want, finish(nil)); len(names) > 0 {
-			t.Errorf("killed in %s, the run ends with other %v", at, names)
-		}
+// finishedFiles carries a run to its end, and returns its share/ without what tells of times.
+func finishedFiles(t *testing.T, spec *config.RunSpec, o RunOptions, obs watch.Observer) map[string][]byte {
+	report, err := Run(t.Context(), spec, o, obs)
+	must(t, err)
+	files := filesUnder(t, filepath.Join(o.Out, "share"))
+	delete(files, results.PageFile)
+	delete(files, "SHA256SUMS") // it has the hashes of the reports
+	report.History, report.Seconds, report.ImagesPerSecond, report.SamplesPerSec = nil, nil, 0, 0
+	files["report.json"], err = report.JSON()
+	must(t, err)
+	return files
+}
+
+// replaceFiles leaves a folder with these files alone.
+func replaceFiles(t *testing.T, folder string, files map[string][]byte) {
+	must(t, os.RemoveAll(folder))
+	for name, content := range files {
+		path := filepath.Join(folder, name)
+		must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o600)))
 	}
 }
 

@@ -95,7 +95,7 @@ func (c Collection) Init(ctx context.Context, dir string, present []bool) (*conf
 	}
 	s := d.Spec
 	s.Data.Public, s.Privacy.Domain = true, ""
-	s.Sample.Images, s.Evaluate.Epochs, s.Evaluate.Baselines = 32, 1, false
+	s.Sample.Images, s.Evaluate.Epochs, s.Evaluate.Baselines = 16, 1, false
 	s.Finetune.Steps = 4 // they are all alike
 	if c.Encoder {
 		s.Guide.EncoderSteps = 2
