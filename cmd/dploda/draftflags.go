@@ -50,7 +50,7 @@ func (f *draftFlags) registerMethod(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.Float64Var(&f.Epsilon, "epsilon", 8, "the privacy budget ε that the run spends: 1 is strong, and 10 is weak")
 	flags.Float64Var(&f.Delta, "delta", 0, "δ of the run (default: a power of ten well below one over the number of images)")
-	flags.StringVar(&f.Base, "base", "", "a base to fine-tune: a folder, builtin:NAME or hf:OWNER/NAME (default builtin:general; builtin:objects for --method loda on grey images of 28x28)")
+	flags.StringVar(&f.Base, "base", "", "a base to fine-tune: a folder, builtin:NAME or hf:OWNER/NAME (default builtin:general; builtin:small for --method loda on grey images of 28x28)")
 	flags.Float64Var(&f.Hours, "hours", 0, "how long the run should take on this machine. Less than the default needs gives fewer steps and images, or no encoder; more gives more images and, without the encoder, the base hf:google/ddpm-cifar10-32 unless --base names another")
 	flags.StringVar(&f.Encoder, "encoder", "", "the pre-trained DINOv2 that steers the images: a folder, hf:OWNER/NAME, or none (guide.encoder; default: hf:facebook/dinov2-small, a download of 88 MB, for colour images from 28 pixels and grey ones from 48)")
 	flags.IntVar(&f.Gradients, "gradients", 0, "how many per-example gradients fine-tuning may take, at least 5000, in the place of --hours; downloads hf:google/ddpm-cifar10-32 unless --base names another")

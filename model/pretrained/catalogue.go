@@ -4,7 +4,7 @@ package pretrained
 const General = builtinPrefix + "general"
 
 // Small is the shipped base for grey images of 28x28 pixels that knows the most kinds of them.
-const Small = builtinPrefix + "objects"
+const Small = builtinPrefix + "small"
 
 // Published is a larger one on the hub, for those who have the time.
 const Published = "hf:google/ddpm-cifar10-32"
@@ -22,8 +22,9 @@ type Entry struct {
 func Catalogue() []Entry {
 	return []Entry{
 		{General, [3]int{3, 32, 32}, 919_659, 0.291, "any images, colour or grey, of 28 to 64 pixels"},
+		{Small, [3]int{1, 28, 28}, 741_892, 0.0895, "handwriting and silhouettes, light on dark"},
 		{builtinPrefix + "omniglot", [3]int{1, 28, 28}, 911_236, 0.0895, "handwriting, light on dark"},
-		{Small, [3]int{1, 28, 28}, 741_892, 0.0895, "silhouettes on a dark ground"},
+		{builtinPrefix + "objects", [3]int{1, 28, 28}, 741_892, 0.0895, "silhouettes on a dark ground"},
 		{builtinPrefix + "demo", [3]int{1, 28, 28}, 729_092, 0.0895, "line drawings, light on dark"},
 		{Published, [3]int{3, 32, 32}, 35_746_307, 11.6, "photographs, with hours to spare; not public for CIFAR-10, which it was made from"},
 	}

@@ -138,7 +138,7 @@ func TestAMethodHasTheSettingsOfInit(t *testing.T) {
 		t.Errorf("the default has the encoder %q, and takes %v from the file", r.Encoder(), r.Decided())
 	}
 	r, err = g.settled(&point{Setting: Setting{"full", 1, 1}}, false)
-	if must(t, err); r.Finetune.Steps != 7 || r.Adapter.ClassMultiplier != 40 || r.Sample.Steps != 5 || r.Sample.Sampler != "ddpm" {
+	if must(t, err); r.Finetune.Steps != 7 || r.Adapter.ClassMultiplier != 40 || r.Sample.Steps != 5 || r.Sample.Sampler != "dpm++" {
 		t.Errorf("with keys of the file:\n%s", r.Resolved())
 	}
 }

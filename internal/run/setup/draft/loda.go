@@ -23,7 +23,7 @@ const maxLoDASteps = 320
 const shippedChannels, wideChannels = 64, 256
 
 // preferSmallBase gives DP-LoDA the base that was made for the run's shape, if the owner has named none. It has learnt whole
-// objects, which adapters alone must draw, and the general one mostly textures. The shape is public, so the choice costs no ε.
+// shapes, which adapters alone must draw, and the general one mostly textures. The shape is public, so the choice costs no ε.
 // A joint run's shape is known once it is settled.
 func (d *draft) preferSmallBase() error {
 	if d.Method != methodLoDA || d.Base != "" || d.Proposal && d.sites == nil {
@@ -44,9 +44,9 @@ func lodaAlone(s *config.RunSpec, channels, unshuffle int, grouped bool) {
 		// In units times ε: less lowers the learning rate, and more allows twice the rank.
 		signalForRate, signalForRank = 60_000, 500_000
 	)
-	batch := 512
-	if channels <= shippedChannels && unshuffle > 1 { // a gradient takes less than half the time
-		batch *= 2
+	batch, images, epochs := 512, 10_000, 12
+	if channels <= shippedChannels && unshuffle > 1 { // the network takes less than half the time
+		batch, images, epochs = 2*batch, 2*images, 8
 	}
 	a, f, signal := &s.Adapter, &s.Finetune, float64(s.Nominal())*s.Privacy.Epsilon
 	s.Mixture, s.Guide, s.Regions = nil, nil, nil
@@ -58,14 +58,17 @@ func lodaAlone(s *config.RunSpec, channels, unshuffle int, grouped bool) {
 	if grouped {
 		f.Copies = min(batch/f.Batch, maxCopies)
 	}
-	f.TimeRange, f.TimePower = []float64{0, 0.97}, 0.6 // the class is decided at high noise
+	f.TimeRange, f.TimePower = []float64{0, 1}, 0.6 // the class is decided at high noise; load_lora_weights, too, needs all times
 	slower := min(signal/signalForRate, 1)
 	if channels > wideChannels {
 		slower *= shippedChannels / float64(channels)
 	}
 	setLearningRate(f, phase.TwoDigitsUp(rate*math.Sqrt(slower)))
-	s.Sample = config.Sample{Images: 10_000, Sampler: "ddpm", Steps: 12}
-	s.Evaluate.Epochs = 12
+	// In so few steps, ddpm draws images that are too much alike.
+	s.Sample = config.Sample{Images: images, Sampler: "dpm++", Steps: 8}
+	// Some images resemble another class than their own. The classifier should doubt their labels, and not let them choose its epoch.
+	e := &s.Evaluate
+	e.Epochs, e.Replicas, e.LabelSmoothing, e.Choose = epochs, 1, 0.1, config.ChooseLast
 }
 
 // rehearses reports that a few public images stand in for many private ones.
@@ -98,7 +101,6 @@ func textToImage(s *config.RunSpec, channels int) {
 		return
 	}
 	f := &s.Finetune
-	f.TimeRange = []float64{0, 1} // adapters for all timesteps are what load_lora_weights gives
 	s.Sample.Images = 1000
 	if channels <= wideChannels {
 		adaptNarrow(s)
@@ -106,7 +108,7 @@ func textToImage(s *config.RunSpec, channels int) {
 	}
 	adaptAttention(s)
 	f.TimePower, f.LabelDrop = 1, 0.1 // guidance needs the empty prompt trained, too
-	s.Sample.Sampler, s.Sample.Steps, s.Sample.Guidance = "dpm++", 20, 1
+	s.Sample.Steps, s.Sample.Guidance = 20, 1
 }
 
 // adaptAttention is for Stable Diffusion at its published size. It is not measured: layers and learning rate are those of

@@ -48,20 +48,20 @@ func TestLoDAAloneTakesTheBaseOfItsShape(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		Options
-		base  string
-		batch int
+		base          string
+		batch, images int
 	}{
-		{Options{Method: methodLoDA, Size: 28}, pretrained.Small, 1024},
-		{Options{Method: methodLoDA, Size: 28, Channels: dataset.RGB}, pretrained.General, 512},
-		{Options{Method: methodLoDA, Size: 28, Base: pretrained.General}, pretrained.General, 512},
-		{Options{Method: methodLoDA, Size: 28, Proposal: true}, pretrained.General, 512}, // another site may have colour
-		{Options{Size: 28}, pretrained.General, 96},
+		{Options{Method: methodLoDA, Size: 28}, pretrained.Small, 1024, 20_000},
+		{Options{Method: methodLoDA, Size: 28, Channels: dataset.RGB}, pretrained.General, 512, 10_000},
+		{Options{Method: methodLoDA, Size: 28, Base: pretrained.General}, pretrained.General, 512, 10_000},
+		{Options{Method: methodLoDA, Size: 28, Proposal: true}, pretrained.General, 512, 10_000}, // another site may have colour
+		{Options{Size: 28}, pretrained.General, 96, usualImages},
 	} {
 		o := c.Options
 		o.SkipChecks, o.Epsilon, o.Nominal = "nominal_size", 10, 60_000
 		d, err := New(t.Context(), twoClasses(t), o)
 		must(t, err)
-		if !strings.Contains(string(d.Content), fmt.Sprintf("base: %q", c.base)) || d.Spec.Finetune.Batch != c.batch {
+		if !strings.Contains(string(d.Content), fmt.Sprintf("base: %q", c.base)) || d.Spec.Finetune.Batch != c.batch || d.Spec.Sample.Images != c.images {
 			t.Errorf("%+v has a batch of %d:\n%s", c, d.Spec.Finetune.Batch, d.Content)
 		}
 	}
@@ -78,7 +78,7 @@ func TestAWideBaseLearnsMoreSlowly(t *testing.T) {
 
 func TestOnlyAWideTextToImageBaseGetsThePublishedRecipe(t *testing.T) {
 	for channels, want := range map[int]string{
-		64:   "[conv attention] of rank 2 at 0.03, times [0 1] to the 0.6; ddpm with guidance 0 and label drop 0",
+		64:   "[conv attention] of rank 2 at 0.03, times [0 1] to the 0.6; dpm++ with guidance 0 and label drop 0",
 		1280: "[attention] of rank 4 at 0.002, times [0 1] to the 1; dpm++ with guidance 1 and label drop 0.1",
 	} {
 		s := config.RunSpec{Data: config.Data{NominalSize: 25_000}, Privacy: config.Privacy{Epsilon: 10}, Adapter: config.Adapter{Rank: 4, Alpha: 4}}
