@@ -8,6 +8,7 @@ The same command resumes. judge.py explains the figures, and says what it needs.
 """
 
 import argparse
+import csv
 import dataclasses
 import hashlib
 import json
@@ -22,6 +23,7 @@ from typing import Any
 
 import judge
 import numpy as np
+import worth
 import yaml
 from safetensors import safe_open
 from safetensors.torch import load_file, save_file
@@ -60,11 +62,11 @@ ROWS = {
     "malaria-patients": Row("malaria", "malaria cells, by patient", patients=True),
     "histology": Row("histology", "histology"),
     "histology-epsilon1": Row("histology", "histology at ε = 1", epsilon=1, repeats=2),
-    "cxr": Row("cxr", "chest X-rays at ε = 8", 256, 8, (), picture="synthetic"),
-    "brain": Row("brain", "brain MRI at ε = 8", 256, 8, (), picture="synthetic"),
-    "brain400": Row("brain400", "brain MRI at ε = 8", 256, 8, (), picture="synthetic"),
-    "cifar10-tenth-encoder": Row("cifar10-tenth", "a tenth of CIFAR-10 at ε = 1", 320, 1, ()),
-    "flowers128": Row("flowers", "flowers", 160, flags=("--fill",), picture="synthetic"),
+    "brain": Row("brain", "brain MRI", 256, 8, (), picture="synthetic"),
+    "cxr": Row("cxr", "chest X-rays", 256, 8, (), picture="synthetic"),
+    "histology128": Row("histology", "histology", 256, 8, ()),
+    "leaves": Row("leaves", "leaves", 240, 8, ()),
+    "cells": Row("cells", "white blood cells", 240, 8, ()),
     "wbcatt": Row("wbcatt", "white blood cells with 12 labels", 1024, flags=(*THUMBNAILS, *(f"--label={c}" for c in WBCATT))),
 }
 
@@ -138,6 +140,14 @@ def run(program: str, row: Row, data: pathlib.Path, folder: pathlib.Path) -> dic
     return settings | {"processor_seconds": round(float(spent.read_text()))}
 
 
+def private_accuracy(program: str, folder: pathlib.Path, test: pathlib.Path) -> float:
+    """The balanced accuracy of the share's private classifier."""
+    said = subprocess.run([program, "classify", test, "--run", folder / "run"], stdout=subprocess.PIPE, text=True, check=True).stdout
+    _, *rows = csv.reader(said.splitlines())
+    truth, guess = np.array([(pathlib.Path(file).parent.name, guess) for file, guess, *_ in rows]).T
+    return round(100 * float(np.mean([(guess[truth == name] == name).mean() for name in set(truth)])), 1)
+
+
 def measure(program: str, name: str, collections: pathlib.Path, folder: pathlib.Path) -> dict[str, Any]:
     row = ROWS[name]
     data = collections / row.collection
@@ -154,9 +164,13 @@ def measure(program: str, name: str, collections: pathlib.Path, folder: pathlib.
         run(program, row, data, again)
         repeats.append(verdict.figures(*judge.synthetic(again / "run/share", side)[0])[0])
     report = json.loads((folder / "run/share/report.json").read_text())
+    share = {}
+    if (folder / "run/share/linear.safetensors").exists():
+        share = {"private_classifier": private_accuracy(program, folder, data / "test"), "worth": worth.measure(verdict, drawn, data, classes, side)}
     return {
-        "title": row.title, **settings, "method": chosen, "judged": len(drawn[1]), **verdict(*drawn), "without": without, "repeats": repeats,
-        "epsilon_spent": report["epsilon_spent"], "score": (report.get("score") or {}).get("accuracy"), "device": report["device"],
+        "title": row.title, **settings, "method": chosen, "judged": len(drawn[1]), **verdict(*drawn), **share,
+        "without": without, "repeats": repeats, "epsilon_spent": report["epsilon_spent"],
+        "score": (report.get("score") or {}).get("accuracy"), "device": report["device"],
     }
 
 

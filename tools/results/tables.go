@@ -23,6 +23,11 @@ type record struct {
 	Seconds         float64   `json:"processor_seconds"`
 	AtEpsilon1      *record   `json:"-"` // the record NAME-epsilon1, if there is one
 	Method          struct{ Image [3]int }
+	Private         float64 `json:"private_classifier"`
+	Worth           struct {
+		RealImages int `json:"real_images"`
+		Added      float64
+	}
 }
 
 // beside formats a figure of the synthetic images, or its range over several runs, and in brackets that of the real ones.
@@ -66,6 +71,9 @@ var forms = map[string]form{
 			strict = fmt.Sprintf("%.0f", r.AtEpsilon1.meanCNN())
 		}
 		return []string{fmt.Sprintf("%s | %d | %d | %.0f | %s | %.0f", r.Title, r.Units, r.side(), r.meanCNN(), strict, r.Real.CNN)}
+	}},
+	"worth": {"set | private images | private classifier | synthetic images | real images | worth | adds", func(r record) []string {
+		return []string{fmt.Sprintf("%s | %d | %.0f | %.0f | %.0f | %d | %+.1f", r.Title, r.Units, r.Private, r.Synthetic.Probe, r.Real.Probe, r.Worth.RealImages, r.Worth.Added)}
 	}},
 	"full": {"set | units | pixels | images | cnn | probe | distance | reverse | minutes", func(r record) []string {
 		return []string{fmt.Sprintf("%s | %d | %d | %d | %s | %s | %s | %.1f | %.0f", r.Title, r.Units, r.side(), r.Judged,
