@@ -19,7 +19,7 @@ def accuracy(sets: list[Features], test: Features) -> float:
     f, y = (torch.cat(v) for v in zip(*sets, strict=True))
     weights = torch.cat([1 / torch.bincount(classes)[classes] for _, classes in sets])
     mean, scale = f.mean(0), f.std(0).mean()
-    model = LogisticRegression(C=30, max_iter=200).fit((f - mean) / scale, y, sample_weight=weights / weights.sum())
+    model = LogisticRegression(alpha=1 / 30, max_iter=200).fit((f - mean) / scale, y, sample_weight=weights / weights.sum())
     return judge.balanced(torch.tensor(model.predict((test[0] - mean) / scale)), test[1])
 
 
