@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""private_classifier.py BINARY DATA... --out DIR: what the private classifier loses by having only its share of ε = 8.
+"""private_classifier.py BINARY DATA... --out DIR: what the private classifier loses by having only its part of ε = 8.
 
 Each DATA has train/CLASS and test/CLASS, of which 1,500 and 500 images are taken at 128 pixels. The script prints the
 balanced accuracy of two direct runs: one with the ε and the steps of the default run's phase, and one as init writes it.
@@ -49,5 +49,5 @@ for data in args.data:
         subset(data, work / "images")
     dploda(work, "init images --public --size 128 --out default.yaml --force")
     own = re.findall(r"linear: ε ([\d.]+) by itself", dploda(work, "plan default.yaml --epsilon 8 --measure=false"))[0]
-    print(json.dumps({"set": data.name, "epsilon of the phase": float(own), "with its share": accuracy(work, "part", own, DPLODA_FINETUNE_STEPS=str(PHASE_STEPS)),
+    print(json.dumps({"set": data.name, "epsilon of the phase": float(own), "with its part": accuracy(work, "part", own, DPLODA_FINETUNE_STEPS=str(PHASE_STEPS)),
                       "with the whole budget": accuracy(work, "whole", "8")}), flush=True)
