@@ -32,10 +32,11 @@ func TestOneUnitDecidesNoSetting(t *testing.T) {
 	for range 40 {
 		usual, other := traits(), traits()
 		units := slices.Repeat([][]dataset.Traits{{usual}}, 2+random.IntN(100))
-		after, asks := decide(units)
+		after, _ := decide(units)
 		for range 150 {
 			before := after
 			units = append(units, append(slices.Repeat([]dataset.Traits{other}, 1+random.IntN(12)), usual))
+			var asks bool
 			after, asks = decide(units)
 			if all++; asks {
 				questions++
