@@ -158,6 +158,14 @@ func ConfigHash(path string, content []byte) (string, error) {
 	return id.ConfigHash, nil
 }
 
+// IsBound reports whether a folder belongs to the config with this hash.
+func IsBound(folder, hash string) bool {
+	path := filepath.Join(folder, identityFile)
+	content, _ := os.ReadFile(path) // Open tells why it cannot be read
+	own, err := ConfigHash(path, content)
+	return err == nil && own == hash
+}
+
 // ErrOtherConfig is wrapped by Open, after the name of a folder.
 var ErrOtherConfig = errors.New("belongs to a run of another config")
 
@@ -176,6 +184,9 @@ func (f *Folder) identify(hash string, resolved []byte) error {
 		return err
 	case own != hash && !f.begun():
 		return f.adopt(hash, resolved)
+	case own != hash && !disk.Exists(f.Path(ConfigFile)):
+		return fmt.Errorf("%s %w, and lacks %s. Bring that file back. Or write it with the release of dploda that began the run, whose 'dploda run --dry-run' prints it",
+			f.path, ErrOtherConfig, ConfigFile)
 	case own != hash:
 		return fmt.Errorf("%s %w (%s); restore that config, or begin a new run with another --out", f.path, ErrOtherConfig, f.Path(ConfigFile))
 	}

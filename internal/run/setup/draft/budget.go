@@ -13,7 +13,10 @@ const adapterShare = 0.015
 
 // divideBudget sets the shares of mixture, guide and private classifier. Where classes are small, noise in the guide's means is most of the loss.
 // As they grow, that noise stops mattering long before the mixture's does, whose components have far fewer units.
-func divideBudget(r *phase.Run) error {
+func divideBudget(r *phase.Run) error { return divideBudgetBeside(r, linearShare) }
+
+// divideBudgetBeside takes the rule for the private classifier's fraction.
+func divideBudgetBeside(r *phase.Run, classifier func(r *phase.Run, effectiveSize float64) float64) error {
 	const (
 		// The mixture's part of what it and the guide get: for small classes, for large ones, and for large ones with an encoder and one label.
 		// Source: trials on the sets of tools/suite.py.
@@ -44,7 +47,7 @@ func divideBudget(r *phase.Run) error {
 		s.Mixture.Share, s.Guide.Share = (1-s.Regions.Share)*share, (1-s.Regions.Share)*(1-share)
 	}
 	if encoder {
-		s.Guide.LinearShare = linearShare(r, whole)
+		s.Guide.LinearShare = classifier(r, whole)
 	}
 	scaleShares(s, 1-adapterShare-s.Guide.LinearShare)
 	return nil

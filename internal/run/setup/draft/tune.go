@@ -18,6 +18,11 @@ import (
 // They follow from public values alone: the base, the encoder, the shape, the labels, the nominal size and
 // (ε, δ). source is where the base lies.
 func Tune(spec *config.RunSpec, source string) (*config.RunSpec, error) {
+	return tune(spec, source, false)
+}
+
+// tune gives the values of asExported if exported is set.
+func tune(spec *config.RunSpec, source string, exported bool) (*config.RunSpec, error) {
 	if !spec.NeedsTuning() {
 		return spec, nil
 	}
@@ -27,7 +32,11 @@ func Tune(spec *config.RunSpec, source string) (*config.RunSpec, error) {
 	}
 	tuned := spec.Clone()
 	tuned.Defaults = ""
-	if err := setTuned(runOf(tuned, base), spec.Data.Grouped()); err != nil {
+	r := runOf(tuned, base)
+	if err = setTuned(r, spec.Data.Grouped()); err == nil && exported {
+		err = asExported(r)
+	}
+	if err != nil {
 		return nil, err
 	}
 	targets := tuned.Adapter.Targets
@@ -38,7 +47,7 @@ func Tune(spec *config.RunSpec, source string) (*config.RunSpec, error) {
 	if err := fitToNoise(tuned, func() (*runplan.Plan, error) { return runplan.New(tuned, base) }); err != nil {
 		return nil, err
 	}
-	if spec.Adapter.Kind == "full" {
+	if spec.Adapter.Kind == "full" && !exported {
 		trainOwnWeights(tuned, base, targets)
 	}
 	return spec.WithTuned(tuned)
@@ -56,9 +65,16 @@ func trainOwnWeights(s *config.RunSpec, base *pretrained.Base, targets []string)
 }
 
 // TuneForFolder tunes the config of a run in a folder. A run that has begun there keeps the values that it stored,
-// whatever the rules would give today. If they are lost, today's serve, and the folder refuses them if they are others.
+// whatever the rules would give today. If they are lost, it gets those that have the folder's hash.
+// Failing that it gets today's, which the folder refuses if they are others.
 func TuneForFolder(spec *config.RunSpec, source, folder string) (*config.RunSpec, error) {
-	if spec.NeedsTuning() && disk.Exists(folder, "stages", rundir.MarkAdmitted) && disk.Exists(folder, rundir.ConfigFile) {
+	switch {
+	case !spec.NeedsTuning() || !disk.Exists(folder, "stages", rundir.MarkAdmitted):
+	case !disk.Exists(folder, rundir.ConfigFile):
+		if exported, err := tune(spec, source, true); err == nil && rundir.IsBound(folder, exported.Hash()) {
+			return exported, nil
+		}
+	default:
 		begun, err := config.ReadRun(filepath.Join(folder, rundir.ConfigFile))
 		if err != nil {
 			return nil, err
