@@ -1,31 +1,19 @@
 package draft
 
 import (
-	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/method/stored"
 	"github.com/dploda/dploda/internal/phase"
 )
 
-// asExported changes today's tuned values to those of release 0.10.0. The checkpoints that it exported lack them, and a
-// restored run must go on with the values that its ε was spent on.
+// asExported changes today's tuned values to those of a run whose exported checkpoint lacks them. A restored run must
+// go on with the values that its ε was spent on. Such a run has no private classifier.
 func asExported(r *phase.Run) error {
-	s := r.Spec
-	if s.Mixture != nil {
-		if s.LinearShare() == 0 {
-			return nil
-		}
-		return divideBudgetBeside(r, func(*phase.Run, float64) float64 { return 0 })
+	if r.Spec.Mixture == nil {
+		stored.ExportedLoDA(r.Spec, r.Base.Text != nil)
+		r.Spec.Sample.Images = boundImages(r, r.Spec.Sample.Images)
 	}
-	const batch = 512
-	f, e := &s.Finetune, &s.Evaluate
-	if f.Batch = min(f.Batch, batch); s.Data.Grouped() {
-		f.Copies = min(batch/f.Batch, maxCopies)
+	if r.Spec.LinearShare() == 0 {
+		return nil
 	}
-	e.Epochs, e.Replicas, e.LabelSmoothing, e.Choose = 12, 8, 1e-9, config.ChooseBest
-	if s.Sample.Guidance == 0 {
-		s.Sample.Sampler, s.Sample.Steps = "ddpm", 12
-	}
-	if r.Base.Text == nil {
-		f.TimeRange, s.Sample.Images = []float64{0, 0.97}, boundImages(r, 10_000)
-	}
-	return nil
+	return divideBudgetBeside(r, func(*phase.Run, float64) float64 { return 0 })
 }
