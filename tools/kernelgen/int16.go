@@ -2,7 +2,7 @@ package main
 
 import "fmt"
 
-// int16s writes the kernels of a quantized kernel.TiledConv and kernel.Dense.
+// int16s writes the kernels of a quantized kernel.TiledConv and kernel.Linear.
 func (t *target) int16s() {
 	for rows := 1; rows <= 6; rows++ {
 		for groups := 1; groups <= t.width/32; groups++ {

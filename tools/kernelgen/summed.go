@@ -21,7 +21,7 @@ func (t *target) summed() {
 	}
 }
 
-// denseTiles emits the tiles of kernel.Dense.
+// denseTiles emits the tiles of kernel.Linear.
 func (t *target) denseTiles(family string) {
 	for groups := 1; groups <= 3 && t == avx512; groups++ {
 		t.summedProduct(family, 8, groups)

@@ -20,19 +20,6 @@ func (c *compiler) unpacked(w device.ParamID) func(*stream) []float32 {
 	return func(s *stream) []float32 { return s.executable.store.borrowed[w] }
 }
 
-// isBlockedLinear reports whether a convolution is one for [kernel.BlockedLinear].
-func (r *rewriting) isBlockedLinear(w device.ParamID, k [2]int, conv device.Conv) bool {
-	dims := r.params[w].Dims
-	return r.borrows(w) && k == [2]int{1, 1} && conv.Stride == 1 && dims[0]%lanes == 0 && dims[1]%lanes == 0
-}
-
-func (c *compiler) blockedLinear(y, x *layout, w, bias device.ParamID, transposed, add bool) step {
-	l := kernel.BlockedLinear{In: x.C, Out: y.C, H: y.H, W: y.W, Transposed: transposed}
-	weights, offsets := c.unpacked(w), c.raw(bias)
-	c.scratch = max(c.scratch, l.ScratchLen())
-	return func(s *stream) { l.Run(y.view(s), x.view(s), weights(s), offsets.of(s), s.scratch, add, s.share) }
-}
-
 // blockedTiles is packedTiles for borrowed weights.
 func (c *compiler) blockedTiles(o *tiledConvolution, cin, cout int, plane *layout) tiles {
 	conv := kernel.NewBlockedConv(cin, cout, plane.H, plane.W)

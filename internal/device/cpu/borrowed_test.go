@@ -54,7 +54,7 @@ func TestBorrowedWeights(t *testing.T) {
 		return slices.Clone(s.gradient)
 	}
 	packed, borrowed := readyStream(t, blocksList(t, false)), readyStream(t, blocksList(t, true))
-	if !(kernel.BlockedLinear{In: 320, Out: 512, H: 9, W: 8}).Strassen() {
+	if !(kernel.Linear{In: 320, Out: 512}).Strassen(9, 8) {
 		t.Error("no layer is large enough for Strassen's algorithm")
 	}
 	want, got := gradient(packed, 1), gradient(borrowed, 1)

@@ -109,8 +109,8 @@ func (c *compiler) direct(g kernel.ConvGeometry, p packing) convolve {
 
 func (c *compiler) convolution(o *device.Convolution) step {
 	x, y := c.layout(o.X), c.layout(o.Y)
-	if c.list.isBlockedLinear(o.W, o.Kernel, o.Conv) {
-		return c.blockedLinear(y, x, o.W, o.Bias, false, o.Accumulate)
+	if c.list.isLinear(o.W, o.Kernel, o.Conv) {
+		return c.linear(&device.Dense{Y: o.Y, X: o.X, Addend: accumulated(o.Y, o.Accumulate), W: o.W, Bias: o.Bias})
 	}
 	taps, base := inputTaps(x, o.Kernel, o.Conv)
 	conv := c.direct(kernel.ConvGeometry{
@@ -128,8 +128,8 @@ func (c *compiler) convolution(o *device.Convolution) step {
 // columns; the channels change places.
 func (c *compiler) convolutionData(o *device.ConvolutionData) step {
 	dx, dy := c.layout(o.DX), c.layout(o.DY)
-	if c.list.isBlockedLinear(o.W, o.Kernel, o.Conv) {
-		return c.blockedLinear(dx, dy, o.W, device.NoParam, true, o.Accumulate)
+	if c.list.isLinear(o.W, o.Kernel, o.Conv) {
+		return c.linear(&device.Dense{Y: o.DX, X: o.DY, Addend: accumulated(o.DX, o.Accumulate), W: o.W, Bias: device.NoParam, Transposed: true})
 	}
 	rows, cols := axes(dx.Shape, dy.Shape, o.Kernel, o.Conv)
 	var parts []convolve

@@ -12,8 +12,8 @@ type storedLayer struct{ w, bias weights }
 
 func (c *compiler) stored(l layer) storedLayer { return storedLayer{c.raw(l.w), c.raw(l.bias)} }
 
-func (l storedLayer) in(store []float32) kernel.Linear {
-	return kernel.Linear{W: l.w.in(store), Bias: l.bias.in(store)}
+func (l storedLayer) in(store []float32) kernel.Layer {
+	return kernel.Layer{W: l.w.in(store), Bias: l.bias.in(store)}
 }
 
 // joinedWeights is a joinedLayer with the places of its two.
@@ -40,7 +40,7 @@ func (e *executable) join(changed func(device.ParamID) bool) {
 		size := j.N * j.N
 		room = slices.Grow(room[:0], size+j.N+j.ScratchLen())
 		room = room[:cap(room)]
-		l := kernel.Linear{W: room[:size], Bias: room[size:][:j.N]}
+		l := kernel.Layer{W: room[:size], Bias: room[size:][:j.N]}
 		j.Join(l, j.outerAt.in(e.store.data), j.innerAt.in(e.store.data), room[size+j.N:])
 		e.store.pack(j.w, l.W)
 		e.store.pack(j.bias, l.Bias)
@@ -48,9 +48,9 @@ func (e *executable) join(changed func(device.ParamID) bool) {
 }
 
 func (c *compiler) joinedBackward(j joinedLayer) step {
-	gradient := func(l layer) func(*stream) kernel.Linear {
+	gradient := func(l layer) func(*stream) kernel.Layer {
 		w, bias := c.summed(l.w), c.summed(l.bias)
-		return func(s *stream) kernel.Linear { return kernel.Linear{W: w(s), Bias: bias(s)} }
+		return func(s *stream) kernel.Layer { return kernel.Layer{W: w(s), Bias: bias(s)} }
 	}
 	dJoined, dOuter, dInner := gradient(j.layer), gradient(j.outer), gradient(j.inner)
 	outer, inner := c.stored(j.outer), c.stored(j.inner)

@@ -26,7 +26,7 @@ func (c *compiler) splittable(op device.Op) bool {
 	case *device.GroupNormBackward:
 		return c.list.Mode != device.Summed
 	case *device.ConvolutionData:
-		if c.list.isBlockedLinear(o.W, o.Kernel, o.Conv) {
+		if c.list.isLinear(o.W, o.Kernel, o.Conv) {
 			return true
 		}
 		return o.Conv.Stride <= min(o.Kernel[0], o.Kernel[1]) // or DX is cleared first

@@ -22,7 +22,7 @@ func (c *compiler) tokenStep(op device.Op) step {
 			eachPatch(s, dy, dx, o.Size, o.Skip, func(e kernel.Extent, token, pixels kernel.View) { kernel.Copy(e, pixels, token) })
 		}
 	case *device.Dense:
-		return c.dense(o)
+		return c.linear(o)
 	case *tokenwise:
 		return c.tokenwise(o)
 	case *covariance:
@@ -111,19 +111,6 @@ func eachPatch(s *stream, tokens, image *layout, size, skip int, f func(e kernel
 			f(kernel.Extent{C: image.C, H: size, W: size}, token, image.viewFrom(s, y, x))
 			rest = rest[width:]
 		}
-	}
-}
-
-func (c *compiler) dense(o *device.Dense) step {
-	y, x := c.layout(o.Y), c.layout(o.X)
-	d := kernel.Dense{In: x.C / o.Tokens, Out: y.C / o.Tokens, Int16: c.int16}
-	w, bias, addend := c.store.reserve(packing{param: o.W, dense: d, transposed: o.Transposed}, d.PackedLen()), c.raw(o.Bias), &layout{}
-	if o.Addend != device.NoValue {
-		addend = c.layout(o.Addend)
-	}
-	c.scratch = max(c.scratch, d.ScratchLen())
-	return func(s *stream) {
-		d.Run(kernel.DenseResult{Y: y.buffer(s), Bias: bias.of(s), Addend: addend.buffer(s)}, x.buffer(s), w.of(s), s.scratch, s.share)
 	}
 }
 

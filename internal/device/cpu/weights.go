@@ -15,7 +15,7 @@ type packing struct {
 	transposed        bool
 	tiled             kernel.TiledConv // with a Tiling, the parameter is a part of its weights
 	part              kernel.TiledPart
-	dense             kernel.Dense     // unless zero, the parameter is its weights
+	linear            kernel.Linear    // unless zero, the parameter is its weights
 	int8              kernel.Int8Dense // likewise
 	columns           []int            // unless nil, only this one of each row is kept
 }
@@ -97,8 +97,8 @@ func (w *weightStore) pack(p device.ParamID, values []float32) {
 		switch {
 		case u.tiled.Tiling != nil:
 			u.tiled.Pack(dst, values, u.part)
-		case u.dense.In > 0:
-			u.dense.Pack(dst, values, u.transposed)
+		case u.linear.In > 0:
+			u.linear.Pack(dst, values)
 		case u.int8.In > 0:
 			u.int8.Pack(dst, values, u.transposed)
 		case u.columns != nil:

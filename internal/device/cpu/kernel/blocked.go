@@ -1,7 +1,6 @@
 package kernel
 
-// BlockedConv and BlockedLinear read weights in PyTorch's order, and pack one block of them at a time into
-// their scratch.
+// BlockedConv reads weights in PyTorch's order, and packs one block of them at a time into its scratch.
 
 // eachBlock visits a share of n channels in blocks of whole lines, of limit channels at most.
 func eachBlock(n, limit int, share Share, f func(first, size int)) {

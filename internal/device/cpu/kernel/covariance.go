@@ -2,7 +2,7 @@ package kernel
 
 import "slices"
 
-// A Selection is a [Dense] in float32 whose matrix is zero but for a gain in one column of each row.
+// A Selection is a [Linear] in float32 whose matrix is zero but for a gain in one column of each row.
 type Selection struct {
 	Columns []int
 	Gains   []float32
@@ -10,7 +10,7 @@ type Selection struct {
 
 // Covariance computes, for each row of two selections, the weighted sum over a sequence's tokens of their product.
 // It takes a row at a time, so the selected sequences are never stored. For finite inputs it has the
-// results of Dense, [Multiply] and [Axpy], but for the signs of zeros.
+// results of Linear, [Multiply] and [Axpy], but for the signs of zeros.
 type Covariance struct{ Tokens, Width int }
 
 // covarianceRows are summed together, so that their chains overlap.
@@ -87,8 +87,8 @@ func (c Covariance) Forward(y, x, weights []float32, left, right Selection, scra
 func (c Covariance) AddBackward(dx, dy, x, weights []float32, own, other Selection, scratch []float32) {
 	r := c.begin(x, weights, scratch)
 	Copy(c.extent(), c.byFeature(r.dx), c.byToken(dx))
-	d, gradient := Dense{In: len(own.Columns), Out: Lanes}, c.feature(r.products, 0) // its chains keep the order of the sums
-	d.eachBlock(func(b weightBlock) {
+	d, gradient := Linear{In: len(own.Columns), Out: Lanes, Packed: true}, c.feature(r.products, 0) // its chains keep the order of the sums
+	d.eachBlock(Share{}, func(b weightBlock) {
 		d.eachChain(b, func(first, size, _ int) {
 			columns := own.Columns[first:][:size]
 			from, to := slices.Min(columns), slices.Max(columns)+1

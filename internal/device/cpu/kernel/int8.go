@@ -5,7 +5,11 @@ import (
 	"unsafe"
 )
 
-// Int8Dense is a [Dense] that multiplies in 8-bit integers.
+// DenseResult is the sequence that is set, and what is added unless it is empty: a number for each
+// feature, and a sequence, which may be Y.
+type DenseResult struct{ Y, Bias, Addend []float32 }
+
+// Int8Dense is a [Linear] of tokens that multiplies in 8-bit integers.
 //
 // The inputs of a token are cut into chains, and each chain of each lane and row of weights has a step size
 // of its own. A chain has two halves: the first two of every four inputs, and the last two. They are scaled

@@ -1,7 +1,7 @@
 package kernel
 
-// Linear is the parameters of a square linear layer, or their gradients: W [N][N] and Bias [N].
-type Linear struct{ W, Bias []float32 }
+// Layer is the parameters of a square linear layer, or their gradients: W [N][N] and Bias [N].
+type Layer struct{ W, Bias []float32 }
 
 // Joined is the linear layer that does what an inner and then an outer one do, on N channels, a
 // multiple of 16. With Adjoint, the outer one is applied transposed and without its bias.
@@ -18,7 +18,7 @@ func JoiningPays(channels, pixels int) bool { return channels%Lanes == 0 && chan
 func (j Joined) ScratchLen() int { return 2 * j.N * j.N }
 
 // Join sets dst to the joined layer.
-func (j Joined) Join(dst, outer, inner Linear, scratch []float32) {
+func (j Joined) Join(dst, outer, inner Layer, scratch []float32) {
 	j.check(len(scratch), dst, outer, inner)
 	clear(dst.W)
 	clear(dst.Bias)
@@ -30,7 +30,7 @@ func (j Joined) Join(dst, outer, inner Linear, scratch []float32) {
 }
 
 // Backward adds to dOuter and dInner their gradients, from d, that of the joined layer.
-func (j Joined) Backward(dOuter, dInner, d, outer, inner Linear, scratch []float32) {
+func (j Joined) Backward(dOuter, dInner, d, outer, inner Layer, scratch []float32) {
 	j.check(len(scratch), dOuter, dInner, d, outer, inner)
 	j.addProduct(dInner.W, factor{outer.W, !j.Adjoint}, factor{d.W, false}, scratch)
 	j.addApplied(dInner.Bias, factor{outer.W, !j.Adjoint}, d.Bias, scratch)
@@ -46,7 +46,7 @@ func (j Joined) Backward(dOuter, dInner, d, outer, inner Linear, scratch []float
 	}
 }
 
-func (j Joined) check(scratch int, layers ...Linear) {
+func (j Joined) check(scratch int, layers ...Layer) {
 	checkLen("scratch", scratch, j.ScratchLen())
 	for _, l := range layers {
 		checkLen("weights", len(l.W), j.N*j.N)

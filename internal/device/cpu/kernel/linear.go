@@ -1,116 +1,163 @@
 package kernel
 
-// BlockedLinear is a 1x1 convolution. In and Out are multiples of 16.
+// Linear multiplies the channels of every pixel by a matrix. In and Out are multiples of 16. A sequence of
+// tokens is a plane of one column, see [Sequence].
 //
-// A large one goes by Strassen's algorithm. Its parts are of one example: the pixels by their place among 4
-// adjacent ones, and the channels by that of their 16 among 64.
-type BlockedLinear struct {
-	In, Out, H, W int
-	Transposed    bool // the weights are [In][Out], not [Out][In]
+// A block of weights stays in the second-level cache while all pixels pass, and a chain's inputs
+// of a few pixels in the first while the block's rows pass.
+type Linear struct {
+	In, Out    int
+	Transposed bool // the weights are [In][Out], not [Out][In]
+	// Packed weights come from Pack. Others are packed in the scratch, one block at a time.
+	Packed bool
+	// Int16 quantizes the inputs of a chain in each pixel and lane, and its packed weights in each row.
+	Int16 bool
 }
 
+// Sequence views tokens [token][feature][16] of a width as a column of pixels.
+func Sequence(data []float32, width int) View {
+	return View{Data: data, Chan: Lanes, Row: width * Lanes}
+}
+
+// LinearOperands are planes of H by W pixels. Bias and Addend are added to Y unless they are empty.
+// Addend may be Y. If the weights are not packed it must be Y, and excludes a Bias.
+type LinearOperands struct {
+	H, W          int
+	Y, X, Addend  View
+	Weights, Bias []float32
+}
+
+// These sizes decide about bits.
 const (
-	// linearRows and linearColumns bound the parts of a block of weights, whose positions stay in the third-level cache.
-	linearRows, linearColumns = 160, 160
-	// linearPixels at most go together: what the products prefetch of a channel at once.
-	linearPixels = fetchLen / Lanes
+	// Two blocks of packed weights fit the second-level cache: the one at work, and the next.
+	linearRows, packedColumns = 192, 384
+	packedChain               = 96  // floats or pairs
+	unpackedColumns           = 160 // are one chain
 )
 
-// Strassen reports whether its transforms cost less than they save. It is a function of the shape alone,
-// for it decides about bits.
-func (l BlockedLinear) Strassen() bool {
-	const leastChannels, leastPixels = 256, 32
-	return (l.In|l.Out)%(strassenParts*Lanes) == 0 && l.W%strassenParts == 0 && min(l.In, l.Out) >= leastChannels && l.H*l.W >= leastPixels
+const (
+	linearPixels = 3  // are multiplied together
+	linearCall   = 48 // rows of a call of the kernel, which prefetches from one place
+	linearChain  = 2 * packedChain
+)
+
+// eachLines is [eachPart] in multiples of 16.
+func eachLines(n, limit int, f func(start, size int)) {
+	eachPart(n/Lanes, limit/Lanes, func(start, size int) { f(start*Lanes, size*Lanes) })
 }
 
-// linearRun is a Run. Its rows and columns count those of one part.
-type linearRun struct {
-	BlockedLinear
-	parts, positions int // of a side; of a block
-	pixels           int // of a span, which are those of all parts
-	weightBlock          // at work
-	y, x             View
-	w, bias          []float32
-	// The scratch: transposed weights, the positions of the weights, and those of the pixels.
-	staged, matrices, panels []float32
-}
+// A weightBlock is some rows and columns of the matrix.
+type weightBlock struct{ row, rows, column, columns int }
 
-func (l BlockedLinear) plan() linearRun {
-	r := linearRun{BlockedLinear: l, parts: 1, positions: 1, pixels: linearPixels}
-	if l.Strassen() {
-		r.parts, r.positions = strassenParts, strassenPositions
-	}
-	r.rows, r.columns = min(l.Out/r.parts, linearRows), min(l.In/r.parts, linearColumns)
-	return r
-}
-
-// The floats of a position's weights, of a pixel at a position, and of all pixels there. Odd numbers of
-// lines spread the positions over the sets of the caches.
-func (r *linearRun) matrixLen() int { return r.rows*r.columns | Lanes }
-func (r *linearRun) panelLen() int  { return max(r.rows, r.columns) * Lanes }
-func (r *linearRun) step() int      { return r.pixels/r.parts*r.panelLen() | Lanes }
-
-func (r *linearRun) stagedLen() int { return r.parts * r.parts * r.rows * Lanes }
-
-// ScratchLen is the length of the scratch of Run.
-func (l BlockedLinear) ScratchLen() int {
-	r := l.plan()
-	return r.stagedLen() + r.positions*r.matrixLen() + (r.positions+1)*r.step()
-}
-
-// Run sets a share of y's channels, or adds to them. The blocks of columns are added in their order, to
-// the bias if there is one. A sum over a block's columns is one chain of fused multiply-adds from 0.
-func (l BlockedLinear) Run(y, x View, w, bias, scratch []float32, accumulate bool, share Share) {
-	y.check("convolution output", Extent{l.Out, l.H, l.W})
-	x.check("convolution input", Extent{l.In, l.H, l.W})
-	checkLen("weights", len(w), l.In*l.Out)
-	checkLen("scratch", len(scratch), l.ScratchLen())
-	if bias != nil {
-		checkLen("bias", len(bias), l.Out)
-		if accumulate {
-			panic("kernel: a convolution starts from its bias or from y, not from both")
-		}
-	}
-	r := l.plan()
-	r.y, r.x, r.w, r.bias = y, x, w, bias
-	// The positions of fewer pixels stay in the second-level cache, but the weights pass more often, which
-	// pays for a thread that has the third-level cache to itself.
-	if _, groups := summedTile(); l.Strassen() && share.Of <= 1 {
-		r.pixels = groups * strassenParts
-	}
-	r.staged, scratch = cut(scratch, r.stagedLen())
-	r.matrices, r.panels = cut(scratch, r.positions*r.matrixLen())
-	all := newSpans(Extent{1, l.H, l.W}, r.pixels, y, x)
-	ofRows, ofPixels := r.split(share)
-	first, end := ofPixels.Span(all.len())
-	if first == end {
-		return
-	}
-	eachBlock(l.Out/r.parts, linearRows, ofRows, func(row, rows int) {
-		eachLines(l.In/r.parts, linearColumns, func(column, columns int) {
-			r.weightBlock = weightBlock{row, rows, column, columns}
-			r.transformWeights()
-			for i := first; i < end; i++ {
-				s := all.at(i)
-				var lines ahead
-				r.expect(&lines, y, s, row, rows)
-				if i+1 < end {
-					r.expect(&lines, x, all.at(i+1), column, columns)
-				}
-				r.transformInput(s)
-				r.multiply(s.n/r.parts, &lines)
-				r.transformOutput(s, accumulate || column > 0)
-			}
-		})
+// eachBlock visits the blocks of a share of the rows, in the order in which they are packed.
+func (l Linear) eachBlock(share Share, f func(weightBlock)) {
+	eachBlock(l.Out, linearRows, share, func(row, rows int) {
+		eachLines(l.In, choose(l.Packed, packedColumns, unpackedColumns), func(column, columns int) { f(weightBlock{row, rows, column, columns}) })
 	})
 }
 
-// split cuts a share both ways. Each share of the rows transforms the pixels again, and each of the pixels the weights.
-func (l BlockedLinear) split(s Share) (rows, pixels Share) {
-	const pixelCost = 10 // of transforming a pixel, in rows of weights
+// eachChain visits the chains of a block's columns, with the floats that a row has for each.
+func (l Linear) eachChain(b weightBlock, f func(column, size, floats int)) {
+	eachLines(b.columns, choose(l.Packed && !l.Int16, packedChain, linearChain), func(start, size int) {
+		f(b.column+start, size, choose(l.Int16, quantizedLen(size), size))
+	})
+}
+
+func (l Linear) blockLen(b weightBlock) (n int) {
+	l.eachChain(b, func(_, _, floats int) { n += b.rows * floats })
+	return n
+}
+
+// PackedLen is the length of packed weights.
+func (l Linear) PackedLen() (n int) {
+	l.eachBlock(Share{}, func(b weightBlock) { n += l.blockLen(b) })
+	return n
+}
+
+// Pack reorders w into dst: [block][chain][row][column].
+func (l Linear) Pack(dst, w []float32) {
+	checkLen("weights", len(w), l.In*l.Out)
+	checkLen("packed weights", len(dst), l.PackedLen())
+	l.eachBlock(Share{}, func(b weightBlock) { dst = l.packBlock(dst, w, b) })
+}
+
+// packBlock returns the rest of dst.
+func (l Linear) packBlock(dst, w []float32, b weightBlock) []float32 {
+	var lanes, rows [linearChain * Lanes]float32 // 16 rows of a chain, side by side and one after another
+	l.eachChain(b, func(column, size, floats int) {
+		for o := b.row; o < b.row+b.rows; o += Lanes {
+			if l.Transposed {
+				walk(opCopy, Extent{1, size, 1}, View{Data: lanes[:], Row: Lanes}, View{Data: w[column*l.Out+o:], Row: l.Out}, View{}, nil)
+			} else {
+				transposeArgs{dst: &lanes[0], dstRow: 4 * Lanes, dstStep: 4 * square, src: &w[o*l.In+column], srcRow: 4 * l.In, srcStep: 4 * Lanes, n: size / Lanes}.run()
+			}
+			if l.Int16 {
+				lanesToInt16(lanes[:], size)
+			}
+			Transpose(rows[:], lanes[:], size, Lanes)
+			for i := range Lanes {
+				dst = dst[copy(dst, rows[i*size:][:floats]):]
+			}
+		}
+	})
+	return dst
+}
+
+// ScratchLen is the length of the scratch of Run on planes of h by w pixels.
+func (l Linear) ScratchLen(h, w int) int {
+	if l.Strassen(h, w) {
+		return l.planStrassen().scratchLen()
+	}
+	return (linearRows+linearPixels*linearChain)*Lanes + choose(l.Packed, 0, linearRows*unpackedColumns)
+}
+
+// Run sets a share of Y. A sum begins with that of Addend and Bias, to which the chains are added in their
+// order, each of fused multiply-adds from 0, or exact in int16.
+func (l Linear) Run(o LinearOperands, scratch []float32, share Share) {
+	o.Y.check("result", Extent{l.Out, o.H, o.W})
+	o.X.check("input", Extent{l.In, o.H, o.W})
+	checkLen("weights", len(o.Weights), l.PackedLen())
+	checkLen("scratch", len(scratch), l.ScratchLen(o.H, o.W))
+	if !l.Packed && len(o.Addend.Data) > 0 && (len(o.Bias) > 0 || &o.Addend.Data[0] != &o.Y.Data[0]) {
+		panic("kernel: a product by unpacked weights starts from its bias or from y")
+	}
+	ofRows, ofPixels := l.split(share, o.H*o.W)
+	if l.Strassen(o.H, o.W) {
+		l.planStrassen().run(o, scratch, ofRows, ofPixels)
+		return
+	}
+	from, to := ofPixels.Span(o.H * o.W)
+	if from == to {
+		return
+	}
+	r, packed := linearRun{Linear: l, LinearOperands: o}, o.Weights
+	r.bias, scratch = cut(scratch, linearRows*Lanes)
+	r.inputs, scratch = cut(scratch, linearPixels*linearChain*Lanes)
+	l.eachBlock(ofRows, func(b weightBlock) {
+		r.weightBlock = b
+		var next []float32
+		if l.Packed {
+			r.w, packed = cut(packed, l.blockLen(b))
+			next = packed[:min(len(packed), len(r.w))]
+		} else {
+			r.w = scratch
+			l.packBlock(r.w, o.Weights, b)
+		}
+		if b.column == 0 && len(o.Bias) > 0 {
+			for i, v := range o.Bias[b.row:][:b.rows] {
+				fillLanes((*laneVector)(r.bias[i*Lanes:]), v)
+			}
+		}
+		r.passPixels(from, to, next)
+	})
+}
+
+// split cuts a share both ways. Each share of the rows reads the pixels again, and each of the pixels packs the weights again.
+func (l Linear) split(s Share, pixels int) (ofRows, ofPixels Share) {
+	const pixelCost = 10 // of a pixel, in rows of weights
 	n, best := max(1, s.Of), 1
-	cost := func(ofRows int) int { return ofRows*l.H*l.W*pixelCost + n/ofRows*l.Out }
-	for ofRows := 2; ofRows <= n; ofRows++ {
+	cost := func(ofRows int) int { return ofRows*pixels*pixelCost + n/ofRows*l.Out }
+	for ofRows := 2; ofRows <= n && !l.Packed; ofRows++ {
 		if n%ofRows == 0 && cost(ofRows) < cost(best) {
 			best = ofRows
 		}
@@ -118,102 +165,81 @@ func (l BlockedLinear) split(s Share) (rows, pixels Share) {
 	return Share{s.Index % best, best}, Share{s.Index / best, n / best}
 }
 
-// expect adds a span of some rows or columns to what is asked for.
-func (r *linearRun) expect(lines *ahead, v View, s span, first, n int) {
-	lines.add(s.in(v).from(first*r.parts), n*r.parts, 1)
+// linearRun is a Run at one block.
+type linearRun struct {
+	Linear
+	LinearOperands
+	weightBlock
+	w            []float32
+	bias, inputs []float32 // of the block's rows in all lanes; of a chain
+	lines        ahead
 }
 
-// transformWeights sets the matrices: [row][column] or, of transposed weights, [16 columns][row][column].
-func (r *linearRun) transformWeights() {
-	side := r.parts * Lanes
-	a := strassenArgs{position: 4 * r.matrixLen(), positionStep: 4 * Lanes}
-	if !r.Transposed {
-		for o := range r.rows {
-			from, to := r.w[((r.row+o)/Lanes*side+o%Lanes)*r.In+r.column*r.parts:], r.matrices[o*r.columns:][:r.columns]
-			if r.parts == 1 {
-				copy(to, from)
-				continue
-			}
-			a.parts, a.positions, a.partRow, a.partStep, a.n = &from[0], &to[0], 4*Lanes*r.In, 4*side, r.columns/Lanes
-			a.run(strassenWeights)
-		}
-		return
-	}
-	for i := 0; i < r.columns; i += Lanes {
-		matrix := r.matrices[i*r.rows:]
-		to := choose(r.parts == 1, matrix, r.staged)
-		for part := range r.parts {
-			transposeArgs{
-				dst: &to[part*Lanes], dstRow: 4 * side, dstStep: 4 * Lanes * side, n: r.parts * r.rows / Lanes,
-				src: &r.w[((r.column+i)*r.parts+part*Lanes)*r.Out+r.row*r.parts], srcRow: 4 * r.Out, srcStep: 4 * Lanes,
-			}.run()
-		}
-		for o := 0; o < r.rows && r.parts > 1; o += Lanes {
-			a.parts, a.positions, a.partRow, a.partStep, a.n = &r.staged[o*r.parts*side], &matrix[o*Lanes], 4*Lanes*side, 4*side, Lanes
-			a.run(strassenWeights)
-		}
+// passPixels takes the pixels [from, to) through the block, and meanwhile prefetches the next one.
+func (r *linearRun) passPixels(from, to int, next []float32) {
+	line := choose(r.W == 1, r.H, r.W) // within which pixels are equally far apart
+	for start, end := from, 0; start < to; start = end {
+		end = min(to, start-start%line+line)
+		eachPart(end-start, linearPixels, func(first, n int) {
+			first += start
+			r.lines.reset()
+			r.expect(first+n, min(to, first+n+linearPixels))
+			r.lines.addAll(next[len(next)*(first-from)/(to-from) : len(next)*(first+n-from)/(to-from)])
+			r.multiply(first, n)
+		})
 	}
 }
 
-// between transforms 16 rows or columns of a span's parts, from or to the panels.
-func (r *linearRun) between(op strassenOp, v View, pixels int, panels, bias []float32) {
-	a := strassenArgs{bias: &bias[0], partRow: 4 * Lanes * v.Chan, partStep: 4 * v.Chan, position: 4 * r.step(), positionStep: 4 * Lanes, n: Lanes}
-	for p := range pixels / strassenParts {
-		a.parts, a.positions = &v.Data[p*strassenParts*Lanes], &panels[p*r.panelLen()]
-		a.run(op)
+// at views a plane from a pixel and a channel on, with the pixels of its line as channels, and its channels as rows.
+func (r *linearRun) at(v View, pixel, channel int) View {
+	return View{Data: v.Data[pixel/r.W*v.Row+pixel%r.W*Lanes+channel*v.Chan:], Chan: choose(r.W == 1, v.Row, Lanes), Row: v.Chan}
+}
+
+// expect asks for what the block takes of the pixels [from, to), if they are tokens. A plane's lie beside those at work.
+func (r *linearRun) expect(from, to int) {
+	for p := from; p < to && r.X.Chan == Lanes; p++ {
+		r.lines.addAll(r.at(r.X, p, r.column).Data[:r.columns*Lanes], r.at(r.Y, p, r.row).Data[:r.rows*Lanes])
+		if r.column == 0 && len(r.Addend.Data) > 0 {
+			r.lines.addAll(r.at(r.Addend, p, r.row).Data[:r.rows*Lanes])
+		}
 	}
 }
 
-// noBias is that of 16 rows of all parts.
-var noBias [strassenParts * Lanes]float32
-
-// transformInput sets the panels from the second position on. A position's results take the place of
-// the inputs of the one before, which are in the caches and no longer needed.
-func (r *linearRun) transformInput(s span) {
-	x, panels := s.in(r.x).from(r.column*r.parts), r.panels[r.step():]
-	if r.parts == 1 {
-		for p := range s.n {
-			Copy(Extent{1, r.columns, 1}, View{Data: panels[p*r.panelLen():], Row: Lanes}, View{Data: x.Data[p*Lanes:], Row: x.Chan})
-		}
-		return
+// begin sets the block's rows of n pixels to what is added to them, and reports whether there is anything.
+func (r *linearRun) begin(first, n int) bool {
+	e, y, bias := Extent{n, r.rows, 1}, r.at(r.Y, first, r.row), View{Data: r.bias, Row: Lanes}
+	switch {
+	case len(r.Addend.Data) > 0 && len(r.Bias) > 0:
+		Add(e, y, r.at(r.Addend, first, r.row), bias)
+	case len(r.Addend.Data) > 0:
+		Copy(e, y, r.at(r.Addend, first, r.row))
+	case len(r.Bias) > 0:
+		Copy(e, y, bias)
+	default:
+		return false
 	}
-	for i := 0; i < r.columns; i += Lanes {
-		r.between(strassenInput, x.from(i*r.parts), s.n, panels[i*Lanes:], noBias[:])
-	}
+	return true
 }
 
-func (r *linearRun) multiply(pixels int, lines *ahead) {
-	step, panel, rows := r.step(), r.panelLen(), cutRows(r.rows)
-	a := summedArgs{dstRow: 4 * Lanes, dstGroup: 4 * panel, dyLane: 4 * Lanes, dyGroup: 4 * panel, runs: r.columns / Lanes, xRow: 4 * r.columns, xRun: 4 * Lanes}
-	if r.Transposed {
-		a.xRow, a.xRun = 4*Lanes, 4*Lanes*r.rows
-	}
-	for p := range r.positions {
-		a.dst, a.x, a.dy = &r.panels[p*step], &r.matrices[p*r.matrixLen()], &r.panels[(p+1)*step]
-		a.multiplyCut(rows, pixels, lines)
-	}
-}
-
-func (r *linearRun) transformOutput(s span, add bool) {
-	y := s.in(r.y).from(r.row * r.parts)
-	for o := 0; o < r.rows; o += Lanes {
-		bias, y, panels := noBias[:], y.from(o*r.parts), r.panels[o*Lanes:]
-		if r.bias != nil {
-			bias = r.bias[(r.row+o)*r.parts:]
+// multiply adds the block's products to n pixels. It copies a chain's inputs side by side, for where they
+// lie they would share few sets of the cache.
+func (r *linearRun) multiply(first, n int) {
+	begun, w, y := r.column > 0 || r.begin(first, n), r.w, r.at(r.Y, first, r.row)
+	r.eachChain(r.weightBlock, func(column, size, floats int) {
+		step := size * Lanes
+		Copy(Extent{n, size, 1}, View{Data: r.inputs, Chan: step, Row: Lanes}, r.at(r.X, first, column))
+		for i := 0; i < n && r.Int16; i++ {
+			lanesToInt16(r.inputs[i*step:], size)
 		}
-		if r.parts > 1 {
-			r.between(choose(add, strassenOutputAdd, strassenOutput), y, s.n, panels, bias)
-			continue
+		words := choose(r.Int16, size/2, size)
+		a := summedArgs{
+			dstRow: 4 * y.Row, dstGroup: 4 * y.Chan, accumulate: begun, quantized: r.Int16,
+			xRow: 4 * floats, xRun: 4 * Lanes, runs: words / Lanes, tail: words % Lanes, dyLane: 4 * Lanes, dyGroup: 4 * step,
 		}
-		to := View{Data: y.Data, Row: y.Chan}
-		start := to
-		if !add {
-			start = View{Data: r.staged, Row: Lanes}
-			for i := range Lanes {
-				fillLanes(pixel(&r.staged[0], i*Lanes), bias[i])
-			}
+		for o := 0; o < r.rows; o += linearCall {
+			a.dst, a.x, a.dy = &y.Data[o*y.Row], &w[o*floats], &r.inputs[0]
+			a.multiplyDense(min(linearCall, r.rows-o), n, &r.lines)
 		}
-		to.Chan, start.Chan = Lanes, choose(add, Lanes, 0)
-		Add(Extent{s.n, Lanes, 1}, to, start, View{Data: panels, Chan: r.panelLen(), Row: Lanes})
-	}
+		begun, w = true, w[r.rows*floats:]
+	})
 }
