@@ -23,14 +23,11 @@ class Row(NamedTuple):
     title: str
     units: int
     figure: str
-    epsilon: float = 10
     flags: tuple[str, ...] = ()
 
 
 ROWS = {
     "polyps": Row("polyps", "polyps", 800, "dice"),
-    "polyps-epsilon3": Row("polyps", "polyps at ε = 3", 800, "dice", 3),
-    "polyps-default": Row("polyps", "polyps without the encoder", 800, "dice", flags=("--encoder", "none")),
     "lgg": Row("lgg", "gliomas, by patient", 87, "pooled", flags=("--units", "train/units.csv", "--unit-column", "patient_id", "--score-on", "held-out")),
     "neu": Row("neu", "steel defects, with boxes", 1440, "ap"),
 }
@@ -48,7 +45,7 @@ def judge(row: Row, data: pathlib.Path, folder: pathlib.Path) -> dict[str, Any]:
 
 def measure(program: str, name: str, collections: pathlib.Path, folder: pathlib.Path) -> dict[str, Any]:
     row = ROWS[name]
-    data, spent, budget = collections / row.collection, folder / "processor-seconds", ["--epsilon", f"{row.epsilon:g}", "--delta", "1e-5"]
+    data, spent, budget = collections / row.collection, folder / "processor-seconds", ["--epsilon", "8", "--delta", "1e-5"]
     flags = ["--nominal-size", str(row.units), *budget, *row.flags]
     folder.mkdir(parents=True, exist_ok=True)
     if not (folder / "run.yaml").exists():

@@ -44,7 +44,6 @@ class Row:
     flags: tuple[str, ...] = THUMBNAILS
     patients: bool = False  # a file's name begins with its patient and _
     without: tuple[str, ...] = ()  # the parts that are left out in turn
-    repeats: int = 0  # further runs, which show the spread
     picture: str = ""  # "synthetic", or "both" where real images may be shown too
 
 
@@ -53,15 +52,15 @@ WBCATT = (
     "cytoplasm_vacuole", "cytoplasm_texture", "cytoplasm_colour", "granule_type", "granule_colour", "granularity",
 )
 ROWS = {
-    "mnist": Row("mnist", "MNIST"),
-    "mnist-epsilon1": Row("mnist", "MNIST at ε = 1", epsilon=1),
+    "mnist": Row("mnist", "MNIST", flags=()),
+    "mnist-epsilon1": Row("mnist", "MNIST at ε = 1", epsilon=1, flags=()),
     "cifar10": Row("cifar10", "CIFAR-10"),
     "cifar10-epsilon1": Row("cifar10", "CIFAR-10 at ε = 1", epsilon=1),
     "blood": Row("blood", "blood cells", 640, without=PARTS, picture="both"),
     "blood-epsilon1": Row("blood", "blood cells at ε = 1", 640, 1),
     "malaria-patients": Row("malaria", "malaria cells, by patient", patients=True),
     "histology": Row("histology", "histology"),
-    "histology-epsilon1": Row("histology", "histology at ε = 1", epsilon=1, repeats=2),
+    "histology-epsilon1": Row("histology", "histology at ε = 1", epsilon=1),
     "brain": Row("brain", "brain MRI", 256, 8, (), picture="synthetic"),
     "cxr": Row("cxr", "chest X-rays", 256, 8, (), picture="synthetic"),
     "histology128": Row("histology", "histology", 256, 8, ()),
@@ -159,17 +158,13 @@ def measure(program: str, name: str, collections: pathlib.Path, folder: pathlib.
     if row.picture:
         judge.sheet([verdict.train, drawn] if row.picture == "both" else [drawn], max(side, 64)).save(RECORDS / f"{name}.jpg", quality=88)
     without = {part: verdict.figures(*judge.synthetic(sample_without(program, part, folder), side)[0])[0] for part in row.without}
-    repeats = []
-    for again in (folder / f"repeat-{i + 1}" for i in range(row.repeats)):
-        run(program, row, data, again)
-        repeats.append(verdict.figures(*judge.synthetic(again / "run/share", side)[0])[0])
     report = json.loads((folder / "run/share/report.json").read_text())
     share = {}
     if (folder / "run/share/linear.safetensors").exists():
         share = {"private_classifier": private_accuracy(program, folder, data / "test"), "worth": worth.measure(verdict, drawn, data, classes, side)}
     return {
         "title": row.title, **settings, "method": chosen, "judged": len(drawn[1]), **verdict(*drawn), **share,
-        "without": without, "repeats": repeats, "epsilon_spent": report["epsilon_spent"],
+        "without": without, "epsilon_spent": report["epsilon_spent"],
         "score": (report.get("score") or {}).get("accuracy"), "device": report["device"],
     }
 

@@ -61,10 +61,3 @@ func TestTablesShowTheirRecords(t *testing.T) {
 		}
 	}
 }
-
-func TestRepeatedRunsShowTheirRange(t *testing.T) {
-	r := record{Synthetic: figures{CNN: 2, Probe: 7.1}, Repeats: []figures{{CNN: 3, Probe: 7.2}, {CNN: 1, Probe: 6.9}}, Real: figures{CNN: 5, Probe: 9}}
-	if got, want := r.beside("%.0f", cnn)+", "+r.beside("%.0f", probe), "1 to 3 (5), 7 (9)"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -19,9 +18,8 @@ type record struct {
 	Synthetic, Real figures
 	Reverse         float64
 	Without         map[string]figures
-	Repeats         []figures // of further runs
-	Seconds         float64   `json:"processor_seconds"`
-	AtEpsilon1      *record   `json:"-"` // the record NAME-epsilon1, if there is one
+	Seconds         float64 `json:"processor_seconds"`
+	AtEpsilon1      *record `json:"-"` // the record NAME-epsilon1, if there is one
 	Method          struct{ Image [3]int }
 	Private         float64 `json:"private_classifier"`
 	Worth           struct {
@@ -30,22 +28,9 @@ type record struct {
 	}
 }
 
-// beside formats a figure of the synthetic images, or its range over several runs, and in brackets that of the real ones.
+// beside formats a figure of the synthetic images, and in brackets that of the real ones.
 func (r record) beside(format string, figure func(figures) float64) string {
-	low, high := figure(r.Synthetic), figure(r.Synthetic)
-	for _, f := range r.Repeats {
-		low, high = min(low, figure(f)), max(high, figure(f))
-	}
-	ends := slices.Compact([]string{fmt.Sprintf(format, low), fmt.Sprintf(format, high)})
-	return fmt.Sprintf("%s ("+format+")", strings.Join(ends, " to "), figure(r.Real))
-}
-
-// meanCNN is over all runs.
-func (r record) meanCNN() (mean float64) {
-	for _, f := range append([]figures{r.Synthetic}, r.Repeats...) {
-		mean += f.CNN / float64(1+len(r.Repeats))
-	}
-	return mean
+	return fmt.Sprintf(format+" ("+format+")", figure(r.Synthetic), figure(r.Real))
 }
 
 func (r record) side() int { return max(r.Method.Image[1], r.Method.Image[2]) }
@@ -68,9 +53,9 @@ var forms = map[string]form{
 	"short": {"set | private images | pixels | ε = 10 | ε = 1 | real", func(r record) []string {
 		strict := ""
 		if r.AtEpsilon1 != nil {
-			strict = fmt.Sprintf("%.0f", r.AtEpsilon1.meanCNN())
+			strict = fmt.Sprintf("%.0f", r.AtEpsilon1.Synthetic.CNN)
 		}
-		return []string{fmt.Sprintf("%s | %d | %d | %.0f | %s | %.0f", r.Title, r.Units, r.side(), r.meanCNN(), strict, r.Real.CNN)}
+		return []string{fmt.Sprintf("%s | %d | %d | %.0f | %s | %.0f", r.Title, r.Units, r.side(), r.Synthetic.CNN, strict, r.Real.CNN)}
 	}},
 	"worth": {"set | private images | private classifier | synthetic images | real images | worth | adds", func(r record) []string {
 		return []string{fmt.Sprintf("%s | %d | %.0f | %.0f | %.0f | %d | %+.1f", r.Title, r.Units, r.Private, r.Synthetic.Probe, r.Real.Probe, r.Worth.RealImages, r.Worth.Added)}
