@@ -118,6 +118,9 @@ func (l Linear) Run(o LinearOperands, scratch []float32, share Share) {
 	o.X.check("input", Extent{l.In, o.H, o.W})
 	checkLen("weights", len(o.Weights), l.PackedLen())
 	checkLen("scratch", len(scratch), l.ScratchLen(o.H, o.W))
+	if len(o.Bias) > 0 {
+		checkLen("bias", len(o.Bias), l.Out)
+	}
 	if !l.Packed && len(o.Addend.Data) > 0 && (len(o.Bias) > 0 || &o.Addend.Data[0] != &o.Y.Data[0]) {
 		panic("kernel: a product by unpacked weights starts from its bias or from y")
 	}
@@ -177,7 +180,8 @@ type linearRun struct {
 
 // passPixels takes the pixels [from, to) through the block, and meanwhile prefetches the next one.
 func (r *linearRun) passPixels(from, to int, next []float32) {
-	line := choose(r.W == 1, r.H, r.W) // within which pixels are equally far apart
+	// Within a line, pixels are equally far apart.
+	line := choose(r.W == 1 || r.X.Row == r.W*Lanes && r.Y.Row == r.W*Lanes, r.H*r.W, r.W)
 	for start, end := from, 0; start < to; start = end {
 		end = min(to, start-start%line+line)
 		eachPart(end-start, linearPixels, func(first, n int) {

@@ -81,7 +81,7 @@ func TestLinear(t *testing.T) {
 		{Linear: Linear{In: 16, Out: 208, Packed: true, Transposed: true}, h: 7, w: 1, add: true},
 		{Linear: Linear{In: 400, Out: 16, Packed: true, Int16: true, Transposed: true}, h: 5, w: 1, bias: true, add: true},
 		{Linear: Linear{In: 48, Out: 208, Packed: true, Int16: true}, h: 3, w: 1},
-		{Linear: Linear{In: 176, Out: 208}, h: 1, w: 11, bias: true},
+		{Linear: Linear{In: 176, Out: 208}, h: 5, w: 2, bias: true},
 		{Linear: Linear{In: 32, Out: 16}, h: 5, w: 1, halo: 1},
 		{Linear: Linear{In: 192, Out: 176, Transposed: true}, h: 3, w: 4, halo: 1, add: true},
 		{Linear: Linear{In: 704, Out: 256}, h: 3, w: 12, halo: 1, bias: true, strassen: true},
