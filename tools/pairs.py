@@ -34,13 +34,9 @@ ROWS = {
 
 
 def judge(row: Row, data: pathlib.Path, folder: pathlib.Path) -> dict[str, Any]:
-    """The rows of a collection share the figures of its real pairs."""
-    real = folder.parent / f"{row.collection}-real.json"
     script = pathlib.Path(__file__).with_name("detector.py" if row.figure == "ap" else "segmenter.py")
-    figures: dict[str, Any] = json.loads(subprocess.check_output([sys.executable, script, folder / "run/share", data, *["--no-real"] * real.exists()]))
-    if "real" in figures:
-        real.write_text(json.dumps(figures["real"]))
-    return figures | {"real": json.loads(real.read_text())}
+    figures: dict[str, Any] = json.loads(subprocess.check_output([sys.executable, script, folder / "run/share", data]))
+    return figures
 
 
 def measure(program: str, name: str, collections: pathlib.Path, folder: pathlib.Path) -> dict[str, Any]:

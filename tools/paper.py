@@ -4,7 +4,7 @@
 
 DATA has the folders mnist and cifar10, each with train/CLASS/* and test/CLASS/*, and mnist-tenth and cifar10-tenth with the first
 tenth of the training images and all test images. Each cell leaves a record of plain accuracies in docs/results/paper.
-`go run -C tools ./results` then fills the tables from these. The same command resumes. It needs what judge.py needs.
+The same command resumes. It needs what judge.py needs.
 """
 
 import dataclasses
