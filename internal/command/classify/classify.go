@@ -14,8 +14,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/goccy/go-yaml"
-
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/data/images"
 	"github.com/dploda/dploda/internal/device/choice"
@@ -60,18 +58,16 @@ func Open(run string) (*File, error) {
 			return nil, err
 		}
 	}
-	if !linearmodel.Container.Holds(content) {
+	model, err := linearmodel.Decode(content)
+	if content == nil || errors.Is(err, linearmodel.ErrOtherKind) {
 		return nil, fmt.Errorf("%s has no private classifier that this command can read: only a run with the encoder trains one. "+
 			"For another %s, see docs/recipient.md#other-classifiers", run, results.ClassifierFile)
-	}
-	f := &File{Path: path}
-	var steps config.Transform
-	if f.Model, err = linearmodel.Decode(content); err == nil {
-		err = yaml.Unmarshal(f.Transform, &steps)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+	f := &File{Model: model, Path: path}
+	steps := f.Reading.Transform
 	// The run's own images may have had its shape already, and a recipient's need not.
 	steps.Channels = map[int]string{1: dataset.Grey, 3: dataset.RGB}[f.Image[0]]
 	if len(steps.Resize)+len(steps.Crop)+len(steps.Pad) == 0 {

@@ -26,7 +26,7 @@ func must(t *testing.T, err error) {
 func untrained(t *testing.T) string {
 	e, share := vit.Random(1), t.TempDir()
 	file, err := linearmodel.New(linearmodel.Settings{
-		Labels: []linearmodel.Label{{Name: "class", Values: []string{"dark", "=light"}}}, Image: [3]int{1, 8, 8}, Transform: []byte("{}"),
+		Labels: []linearmodel.Label{{Name: "class", Values: []string{"dark", "=light"}}}, Image: [3]int{1, 8, 8},
 		Encoder: linearmodel.Encoder{Hash: e.Hash, Layers: []int{1}, Width: e.Width, Size: [2]int{14, 14}},
 	}).Encode()
 	must(t, errors.Join(err, os.WriteFile(filepath.Join(share, linearmodel.File), file, 0o600)))

@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/goccy/go-yaml"
-
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/data/attributes"
@@ -93,14 +91,13 @@ func newLinear(r *phase.Run, image [3]int) (*linear, error) {
 	if len(s.Labels) == 0 || len(r.Classes) > maxClasses || max(image[1], image[2]) > statistics.MaxSide {
 		return nil, fmt.Errorf("a linear classifier needs 2 to %d classes or further labels, and sides of at most %d pixels", maxClasses, statistics.MaxSide)
 	}
-	var err error
-	s.Transform, err = yaml.MarshalWithOptions(r.Spec.Data.Transform, yaml.JSON())
-	return &linear{run: r, settings: s}, err
+	s.Reading = r.Spec.JointData().Reading()
+	return &linear{run: r, settings: s}, nil
 }
 
 // releases is what the statement says of the classifier's file.
 const releases = " holds the noised mean of the encoder's features, and a linear classifier of them that was fitted to noised sums. " +
-	"It also repeats the config's data.transform, a public setting that ε does not cover"
+	"It also repeats the config's keys on how files are read, such as data.transform and data.slices. These are public settings, which ε does not cover"
 
 // newShared returns the phase of a run that makes images.
 func newShared(r *phase.Run, steps int) (phase.Phase, error) {

@@ -4,41 +4,17 @@ package linearmodel
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/device/numeric/logistic"
-	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/nn/classifier"
 	"github.com/dploda/dploda/internal/nn/vit"
-	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/internal/phase/statistics"
 	"github.com/dploda/dploda/internal/phase/task"
 )
-
-// File is the model's name in the share/ of a run that makes images.
-const File = "linear.safetensors"
-
-// Container identifies the file.
-var Container = sampler.Container{Kind: "linear", Version: "1"}
-
-// Settings are the metadata of the file. All are public.
-type Settings struct {
-	Labels    []Label         `json:"labels"` // the class comes first, unless the run has none
-	Image     [3]int          `json:"image"`
-	Transform json.RawMessage `json:"transform"` // the config's data.transform
-	Encoder   Encoder         `json:"encoder"`
-	TestMode  bool            `json:"test_mode"`
-}
-
-// A Label has one output for each of its values.
-type Label struct {
-	Name   string   `json:"name"`
-	Values []string `json:"values"`
-}
 
 // Encoder says which network sees an image, and how. It implements statistics.Network.
 type Encoder struct {
@@ -107,33 +83,6 @@ func (s Settings) ByLabel(outputs []float32) (parts [][]float32) {
 // Shape is that of an image.
 func (s Settings) Shape() device.Shape {
 	return device.Shape{C: s.Image[0], H: s.Image[1], W: s.Image[2]}
-}
-
-func (m *Model) tensors() []safetensors.Tensor {
-	return []safetensors.Tensor{
-		{Name: "centre", Dims: []int{len(m.Centre)}, Data: m.Centre},
-		{Name: "weight", Dims: []int{len(m.Bias), len(m.Centre)}, Data: m.Weights},
-		{Name: "bias", Dims: []int{len(m.Bias)}, Data: m.Bias},
-	}
-}
-
-// Encode returns the file.
-func (m *Model) Encode() ([]byte, error) { return Container.Encode(m.Settings, m.tensors()) }
-
-// Decode reads a file.
-func Decode(file []byte) (m *Model, _ error) {
-	var s Settings
-	err := Container.Decode(file, &s, func(values int) []safetensors.Tensor {
-		e, sides := s.Encoder, slices.Concat(s.Image[1:], s.Encoder.Size[:])
-		if len(s.Labels) == 0 || slices.ContainsFunc(s.Labels, func(l Label) bool { return len(l.Values) == 0 }) ||
-			s.Image[0] != 1 && s.Image[0] != 3 || slices.Min(sides) < 1 || slices.Max(sides) > 2*statistics.MaxSide ||
-			e.Width < 1 || e.Width > values || e.Dim() > values/s.Outputs() {
-			return nil
-		}
-		m = New(s)
-		return m.tensors()
-	})
-	return m, err
 }
 
 // Input centres features in place, and scales them to a norm of 1, of which each layer gets an equal part.

@@ -106,5 +106,5 @@ class Classifier:
     def _window(self) -> str | None:
         with open(self.file, "rb") as file:
             header = json.loads(file.read(int.from_bytes(file.read(8), "little")))
-        window: str | None = json.loads(header["__metadata__"]["dploda.settings"])["transform"].get("window")
+        window: str | None = json.loads(header["__metadata__"]["dploda.settings"])["reading"].get("transform", {}).get("window")
         return window
