@@ -119,6 +119,11 @@ def read_safetensors(path: Path) -> tuple[dict[str, str], list[float]]:
     return metadata, [v for begin, end in spans for v in array.array("f", content[start + begin : start + end])]
 
 
+def probabilities(answer: dict[str, Any]) -> list[float]:
+    """Returns all probabilities in an answer of 'classify --json', in their order."""
+    return [value for image in answer["probabilities"] for label in image for value in label]
+
+
 def fingerprint(folder: Path) -> dict[Path, str]:
     return {p: hashlib.sha256(p.read_bytes()).hexdigest() for p in folder.rglob("*") if p.is_file()}
 
@@ -196,10 +201,18 @@ class Store:
     def inspect(self, path: Path) -> Any:
         return pick(json.loads(self.dploda("inspect", path, "--json")), INSPECTED)
 
+    def checkpoints(self, state: Path) -> None:
+        """Fails unless they verify. A stopped run need not be found, since its ledger knows where it was stored from."""
+        if self.shell(shlex.join(["dploda", "checkpoint", "verify", "--state", str(state), "--json"])) == 0:
+            return
+        self.out("the run's folder cannot be read")
+        for checkpoint in json.loads(self.stdout)["checkpoints"]:
+            compare({"whole": True, "ledger": "names it"}, checkpoint, checkpoint["path"])
+
     def ledger(self, state: Path) -> Any:
         self.dploda("ledger", "verify", "--state", state)
         if any(state.glob("**/checkpoints/*.dploda")):
-            self.dploda("checkpoint", "verify", "--state", state)
+            self.checkpoints(state)
         shown = json.loads(self.dploda("ledger", "show", "--state", state, "--json"))
         return pick(shown, ("entries", "head")) | {
             "domains": [pick(domain, DOMAIN) for domain in shown["domains"]],
@@ -321,6 +334,28 @@ class Store:
         (_, now), (_, was) = (read_safetensors(self.folder / name) for name in (file, stored))
         apart = math.dist(was, now) / math.hypot(*was)
         require(apart <= float(limit), f"the weights differ by {apart:.3f} of their norm")
+
+    def classifies(self, classifier: str, stored: str, limit: str) -> None:
+        """Fails unless the classifier gives the stored labels and probabilities for the folder pictures."""
+        was = json.loads((self.folder / stored).read_text())
+        now = json.loads(self.dploda("classify", "pictures", "--run", classifier, "--encoder", "encoder", "--json"))
+        compare(pick(was, ("images", "labels")), now)
+        apart = max(abs(old - new) for old, new in zip(probabilities(was), probabilities(now), strict=True))
+        require(apart <= float(limit), f"a probability differs by {apart:.3f}")
+
+    def lookups(self, when: str, flags: str) -> None:
+        """Fails unless each stored lookup gives the same runs. If steps were taken later, ε may have risen."""
+        stored = sorted(self.folder.glob("recorded/lookups/*.json"))
+        require(stored, "no lookup is stored")
+        for file in stored:
+            was = json.loads(file.read_text())
+            self.run("0", f"dploda domain lookup {self.folder.name} {was['query']} {flags} --json")
+            now = json.loads(self.stdout)
+            runs = [pick(run, ("run", "cohort", "units")) for run in was["runs"]]
+            compare(pick(was, ("withdrawn", "epsilon_budget", "delta")) | {"runs": runs}, now, file.name)
+            if when == "same":
+                compare(pick(was, ("epsilon_spent",)), now, file.name)
+            require(now["epsilon_spent"] >= was["epsilon_spent"] * (1 - 1e-4), f"{file.name}: ε has fallen")
 
     def complete(self, state: str, out: str) -> None:
         """Fails unless the run has all its steps, within its budget, and no committed step was charged again."""
