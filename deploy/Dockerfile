@@ -29,6 +29,8 @@ USER 65532:65532
 ENV NVIDIA_DRIVER_CAPABILITIES=compute XDG_RUNTIME_DIR=/run/dploda
 # GKE mounts the driver's libraries here and tells the linker nothing. libcuda loads the others by their names.
 ENV LD_LIBRARY_PATH=/usr/local/nvidia/lib64
+# Above capability 9.0 the driver compiles the kernels. It would keep them under $HOME, and this user has none.
+ENV CUDA_CACHE_PATH=/tmp/cuda
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["/usr/local/bin/dploda"]
 CMD ["--help"]

@@ -63,7 +63,28 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	remove, err := cacheKernels()
+	if err != nil {
+		return err
+	}
+	defer remove()
 	return newParent(program, args, o, out).run(ctx)
+}
+
+// cacheKernels gives the stages' processes a folder for compiled kernels, unless the person has named one, and returns a
+// function that removes it. The driver of a GPU above capability 9.0 compiles the kernels, which takes longer than a check may.
+// Its own folder is under $HOME, and containers often have none.
+func cacheKernels() (func(), error) {
+	const variable = "CUDA_CACHE_PATH"
+	if os.Getenv(variable) != "" {
+		return func() {}, nil
+	}
+	folder, err := os.MkdirTemp("", "gpucheck-kernels-")
+	if err != nil {
+		return nil, err
+	}
+	remove := func() { _ = os.RemoveAll(folder) }
+	return remove, os.Setenv(variable, folder)
 }
 
 func parse(args []string) (*options, error) {

@@ -29,9 +29,9 @@ type check struct {
 
 // stages are in the order of their value: the time may end before they do.
 var stages = []stage{
-	{"find", "the driver and the GPU", 2 * time.Minute, time.Minute, true, findChecks},
+	{"find", "the driver and the GPU, which may have to compile the kernels", 6 * time.Minute, 5 * time.Minute, true, findChecks},
 	{"conformance", "every op against float64, in each precision", 3 * time.Minute, 20 * time.Second, true, conformanceChecks},
-	{"step", "a DP training step against the processor's, and its bits", time.Minute, 30 * time.Second, true, stepChecks},
+	{"step", "a DP training step against the processor's, and its bits", 3 * time.Minute, time.Minute, true, stepChecks},
 	{"encoder", "the encoder's features and their gradient against the processor's", time.Minute, 30 * time.Second, true, encoderChecks},
 	{"speed", "images a second of fine-tuning, pre-training and sampling", 5 * time.Minute, time.Minute, false, speedChecks},
 	{"kernels", "each op's fraction of the peak that bounds it", 2 * time.Minute, 30 * time.Second, false, kernelChecks},

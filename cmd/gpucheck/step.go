@@ -62,7 +62,32 @@ func stepChecks(o *options) []check {
 			return nil, fmt.Sprintf("%s: the same bits again, in other lanes and on two streams", p), nil
 		}))
 	}
-	return checks
+	if o.small {
+		return append(checks, onTwoBlocks(n, examples))
+	}
+	return append(checks, onTwoBlocks(n, examples), onTwoBlocks(general(), 16), onTwoBlocks(cifar(), 8), againstTheProcessor(cifar(), cuda.BFloat16, 8, 2))
+}
+
+// onTwoBlocks compares a step in which each block of a convolution has one tile with one in which it has many, as in a real run.
+func onTwoBlocks(n net, examples int) check {
+	return inPrecision(cuda.BFloat16, n.name+" on two blocks", func(s *testbed) (any, string, error) {
+		dev, err := s.device(cuda.BFloat16, 16)
+		if err != nil {
+			return nil, "", err
+		}
+		want, err := s.sum(n, dev, 1, ids(examples))
+		if err != nil {
+			return nil, "", err
+		}
+		got, err := s.sum(n, cuda.OnTwoBlocks(dev), 1, ids(examples))
+		if err != nil {
+			return nil, "", err
+		}
+		if !slices.Equal(got, want) {
+			return compare(got, want), "", errors.New("a step has other bits where a block computes several tiles")
+		}
+		return nil, fmt.Sprintf("%s: the same bits where a block computes several tiles", n.name), nil
+	})
 }
 
 func againstTheProcessor(n net, p cuda.Precision, lanes, examples int) check {

@@ -84,7 +84,18 @@ func check(d device.Device) error {
 	if err != nil {
 		return err
 	}
+	if tiled, ok := d.(tiledDevice); ok {
+		if err := checkLastLane(tiled.OnTwoBlocks(), first); err != nil {
+			return fmt.Errorf("where a block computes several tiles: %w", err)
+		}
+	}
 	return checkClipping(few, examples)
+}
+
+// A tiledDevice divides a layer into tiles, and those among blocks of threads. On two blocks, the check's small
+// layers take the path of a real run's, on which each block has several tiles.
+type tiledDevice interface {
+	OnTwoBlocks() device.Device
 }
 
 // checkLastLane moves the first example to the last lane, and fills all others with NaN. The sensitivity rests on

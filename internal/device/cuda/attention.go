@@ -119,9 +119,9 @@ func (s *stream) launchAttention(kernel string, o *attention, args attentionArgs
 	pitch := tile.features*int(f.size()) + 16
 	stages, slice := 2*tile.tokens*(2*pitch+8), tensors*outerTokens*pitch
 	shared := stages + slice
-	// A multiprocessor needs two blocks to keep its tensor cores busy. Where the slices lie changes no bit.
-	if n == 1 || 2*(stages+n*slice) < s.plan.gpu.sharedLimit() {
-		args.resident, shared = 1, stages+n*slice
+	if whole := stages + n*slice; keepsSlices(whole, shared, s.plan.gpu.sharedLimit()) {
+		args.resident = 1
+		shared = whole
 	}
 	suffix := f.String()
 	if s.plan.gpu.Precision == SIMT {
@@ -130,6 +130,19 @@ func (s *stream) launchAttention(kernel string, o *attention, args attentionArgs
 	args.slices = by(n)
 	grid := [3]int{(outer + outerTokens - 1) / outerTokens * n, o.Heads, s.plan.pass}
 	launchBlocks(s, fmt.Sprintf("%s_%d_%s", kernel, tile.features, suffix), grid, attentionThreads, shared, args)
+}
+
+// keepsSlices reports whether a block keeps all slices of its outer tile in shared memory. It then needs whole bytes, and
+// else reloading bytes, with which it loads a slice again in every step. Either way the bits are the same.
+//
+// A multiprocessor needs two blocks to keep its tensor cores busy. So reloading pays only if it makes room for the second.
+func keepsSlices(whole, reloading, limit int) bool {
+	const reserved = 1024 // the driver takes this much for each block, and the limit has left it out once
+	half := (limit - reserved) / 2
+	if whole <= half {
+		return true
+	}
+	return whole <= limit && reloading > half
 }
 
 // part is the queries (0), keys (1) or values (2) of a value, with a row for each token.

@@ -231,8 +231,16 @@ func (c *compiler) fusedConvolution(o *fusedConvolution) step {
 		if a := o.Adapter; a != nil {
 			args.up, args.h, args.g = s.table(up), s.optional(a.H).data, s.optional(a.G).data
 		}
-		launch(s, kernel, [3]int{min(int(args.tiles), p.resident(c.gpu.sharedLimit())*c.gpu.about.Multiprocessors), 1, 1}, p.shared(), args)
+		launch(s, kernel, [3]int{min(int(args.tiles), c.gpu.convolutionBlocks(p)), 1, 1}, p.shared(), args)
 	}
+}
+
+// convolutionBlocks is the most blocks among which a convolution's tiles are divided.
+func (d *gpu) convolutionBlocks(p convolutionPlan) int {
+	if d.blocks > 0 {
+		return d.blocks
+	}
+	return p.resident(d.sharedLimit()) * d.about.Multiprocessors
 }
 
 // optional is a value in the stream's arena; an absent one has no address.

@@ -60,6 +60,7 @@ type gpu struct {
 	context    driver.Context
 	module     driver.Module
 	batch      int   // lanes of a stream: those of the Options, unless Fit gave fewer
+	blocks     int   // the most blocks of a convolution's grid; 0 fills the GPU
 	warpgroups bool  // wide products run by wgmma
 	wrong      error // why not, where the GPU has them
 	busy       *busyClock
@@ -132,6 +133,20 @@ func (d *gpu) Fit(examples int) device.Device {
 	fitted.batch = min(d.batch, (max(examples, 1)+fewestLanes-1)/fewestLanes*fewestLanes)
 	return &fitted
 }
+
+// OnTwoBlocks returns the device with two blocks for each convolution, which is slow and must change no bit.
+//
+// It is for checks. In a real layer, a block computes many tiles and loads the next one ahead. A check's layer has
+// fewer tiles than the GPU has room for blocks, so it would never reach that code.
+func (d *gpu) OnTwoBlocks() device.Device {
+	narrow := *d
+	narrow.blocks = 2
+	narrow.batch = max(d.batch, 2*fewestLanes) // four tiles of images of 8x8 pixels
+	return &narrow
+}
+
+// OnTwoBlocks calls that method of a device of [New].
+func OnTwoBlocks(d device.Device) device.Device { return d.(*gpu).OnTwoBlocks() }
 
 // mostStreams is the most streams of a worker: the processor fills one while the GPU computes the other.
 const mostStreams = 2
