@@ -35,7 +35,7 @@ base: "builtin:general" # It was trained on "drawn-scenes".
 defaults: tuned
 # A private mixture of Gaussians gives each image its layout and colours (docs/method.md#the-mixture).
 mixture: {}
-# Private statistics and a private classifier steer each image toward its class (docs/method.md#the-guide).
+# Private statistics and a noised classifier steer each image toward its class (docs/method.md#the-guide).
 guide: {}
 # DP-SGD fine-tunes the base's adapters (docs/method.md#the-adapters).
 finetune: {}

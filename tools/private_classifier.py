@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""private_classifier.py BINARY DATA... --out DIR: what the private classifier loses by having only its part of ε = 8.
+"""private_classifier.py BINARY DATA... --out DIR: what the direct classifier loses by having only its part of ε = 8.
 
 Each DATA has train/CLASS and test/CLASS, of which 1,500 and 500 images are taken at 128 pixels. The script prints the
 balanced accuracy of two direct runs: one with the ε and the steps of the default run's phase, and one as init writes it.

@@ -140,7 +140,7 @@ def run(program: str, row: Row, data: pathlib.Path, folder: pathlib.Path) -> dic
 
 
 def private_accuracy(program: str, folder: pathlib.Path, test: pathlib.Path) -> float:
-    """The balanced accuracy of the share's private classifier."""
+    """The balanced accuracy of the share's direct classifier."""
     said = subprocess.run([program, "classify", test, "--run", folder / "run"], stdout=subprocess.PIPE, text=True, check=True).stdout
     _, *rows = csv.reader(said.splitlines())
     truth, guess = np.array([(pathlib.Path(file).parent.name, guess) for file, guess, *_ in rows]).T

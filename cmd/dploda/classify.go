@@ -17,7 +17,7 @@ func newClassify() *cobra.Command {
 	var opts classify.Options
 	cmd := &cobra.Command{
 		Use:   "classify [IMAGES] --run SHARE",
-		Short: "Classify your images with a share's private classifier",
+		Short: "Classify your images with a share's direct classifier",
 		Long: `classify prints a CSV table with the most likely class of each image. IMAGES is a folder, an image
 file, or an array as .npy or .npz. It needs only the run's share/ and the encoder, and costs no ε.
 

@@ -21,7 +21,7 @@ func newRetrain() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "retrain --run RUN --out DIR",
 		Short: "Train a finished run's classifier again, on more images or for longer, at no cost in ε",
-		Long: `retrain trains the run's classifier until it fits the synthetic images, and writes it to
+		Long: `retrain trains the synthetic-trained classifier until it fits the synthetic images, and writes it to
 DIR/retrained.safetensors. With --n it first draws that many images into DIR, as 'dploda sample --own'
 does. It reads the run's share/ alone and changes nothing there, so it costs no privacy. With several --run it
 always draws, from all of them.`,

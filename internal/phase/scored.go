@@ -5,7 +5,7 @@ import "errors"
 // Models are the files of the models that are tested on the held-out units. A model that the run lacks is nil.
 type Models struct{ Segmenter, Probe, Linear, Classifier []byte }
 
-// ScoresLinear reports whether a score counts the private classifier's answers too. Models.Linear is then not nil, but
+// ScoresLinear reports whether a score counts the direct classifier's answers too. Models.Linear is then not nil, but
 // empty if its phase ended without a result.
 func (r *Run) ScoresLinear() bool { return r.Spec.LinearShare() > 0 && len(r.Classes) > 1 }
 

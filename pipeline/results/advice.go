@@ -53,10 +53,10 @@ func (r *Report) judgement(runDir string) string {
 		gap, clear := r.Score.Gap()
 		switch {
 		case clear:
-			return fmt.Sprintf("That is poor, but the private classifier is %.0f points better. So the likely cause is not the privacy noise: the synthetic images lose what the run has learnt, "+
-				"or a small network cannot learn it from them. To classify, use the private classifier, with 'dploda classify'. To learn from the images, start from a pre-trained network.", 100*gap)
+			return fmt.Sprintf("That is poor, but the direct classifier is %.0f points better. So the likely cause is not the privacy noise: the synthetic images lose what the run has learnt, "+
+				"or a small network cannot learn it from them. To classify, use the direct classifier, with 'dploda classify'. To learn from the images, start from a pre-trained network.", 100*gap)
 		case private.Poor():
-			return "That is poor, and so is the private classifier, which learnt from the real images. So the likely cause lies before the synthetic images: " +
+			return "That is poor, and so is the direct classifier, which learnt from the real images. So the likely cause lies before the synthetic images: " +
 				"too few units for this ε, or classes that the encoder cannot tell apart at this size. " + costly
 		}
 	}

@@ -146,7 +146,7 @@ func (p firstPage) accuracy() (text string) {
 		return ""
 	}
 	if own := s.Private; own != nil && own.Balanced() {
-		text += " The private classifier in this folder, which learned from the real images, reached " + section.WithError(*own.ByClass.BalancedAccuracy, own.ByClass.Error, own.ByClass.Interval) + "."
+		text += " The direct classifier in this folder, which learned from the real images, reached " + section.WithError(*own.ByClass.BalancedAccuracy, own.ByClass.Error, own.ByClass.Interval) + "."
 	}
 	if s.Inconclusive() {
 		return text + " That does not show that it has learned anything."

@@ -293,6 +293,6 @@ func (r *Report) summariseScore(line func(label, format string, args ...any)) {
 		}
 	}
 	if s.Private != nil {
-		line("the private classifier", "%s", s.Private.Sentence())
+		line("the direct classifier", "%s", s.Private.Sentence())
 	}
 }

@@ -24,7 +24,7 @@ var sections = []struct {
 	{"Mixture", []string{"phase/clipped/*.go", "phase/effects/*.go", "method/labels/*.go", "method/mixture/*.go", "method/mixture/blob/*.go", "method/mixture/finding/*.go", "method/mixture/layout/*.go", "method/mixture/pose/*.go"}},
 	{"Guide and steering", []string{"method/guide/*.go", "phase/statistics/*.go", "phase/statistics/*/*.go"}},
 	{"Regions", []string{"method/region/*.go", "method/region/outline/*.go"}},
-	{"Private classifier", []string{"method/linear/*.go", "phase/linearmodel/*.go"}},
+	{"Direct classifier", []string{"method/linear/*.go", "phase/linearmodel/*.go"}},
 	{"Score", []string{"method/score/*.go"}},
 }
 

@@ -1,4 +1,4 @@
-// Package classify applies a share's private classifier to a recipient's images. It reads no private image, and costs no ε.
+// Package classify applies a share's direct classifier to a recipient's images. It reads no private image, and costs no ε.
 package classify
 
 import (
@@ -25,7 +25,7 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-// A File is a private classifier, as it was read.
+// A File is a direct classifier, as it was read.
 type File struct {
 	*linearmodel.Model
 	Path      string
@@ -60,7 +60,7 @@ func Open(run string) (*File, error) {
 	}
 	model, err := linearmodel.Decode(content)
 	if content == nil || errors.Is(err, linearmodel.ErrOtherKind) {
-		return nil, fmt.Errorf("%s has no private classifier that this command can read: only a run with the encoder trains one. "+
+		return nil, fmt.Errorf("%s has no direct classifier that this command can read: only a run with the encoder trains one. "+
 			"For another %s, see docs/recipient.md#other-classifiers", run, results.ClassifierFile)
 	}
 	if err != nil {

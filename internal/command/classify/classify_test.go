@@ -97,7 +97,7 @@ func TestRefusalsNameTheirCause(t *testing.T) {
 			t.Errorf("want %q in: %s", want, said)
 		}
 	}
-	if said := classify(t, t.TempDir(), Options{}); !strings.Contains(said, "no private classifier") {
+	if said := classify(t, t.TempDir(), Options{}); !strings.Contains(said, "no direct classifier") {
 		t.Error(said)
 	}
 }

@@ -80,7 +80,7 @@ type Training struct {
 	ClassRate float64 `yaml:"class_rate"`
 }
 
-// Method is a way to a private classifier.
+// Method is a way to train a classifier under differential privacy.
 type Method struct {
 	Kind       string // MethodDirect, MethodDefault, or an adapter.kind
 	Mixture    bool

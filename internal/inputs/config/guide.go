@@ -1,6 +1,6 @@
 package config
 
-// Guide configures private texture statistics and a private classifier, which steer the drawn images toward their classes.
+// Guide configures private texture statistics and a noised classifier, which steer the drawn images toward their classes.
 // Its keys are described for format 6.
 type Guide struct {
 	// Format is the version of the method, 6 under `defaults: tuned` and else 3.
@@ -19,7 +19,7 @@ type Guide struct {
 	FastSteering bool `yaml:"fast_steering"`
 	// FastEncoding lets processors encode the private images in 8-bit integers too, which shortens the private phases. The guarantee is the same.
 	FastEncoding bool `yaml:"fast_encoding,omitempty"`
-	// LinearShare is the fraction of the privacy budget, as μ², that trains the private classifier on the encoder's features. It adds up with the other fractions.
+	// LinearShare is the fraction of the privacy budget, as μ², that trains the direct classifier on the encoder's features. It adds up with the other fractions.
 	// Its tuned value follows from ε and the units of a class. With 0, the run has no such classifier.
 	LinearShare float64 `yaml:"linear_share,omitempty"`
 }

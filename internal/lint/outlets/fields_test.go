@@ -633,7 +633,7 @@ var fields = map[string]map[string]string{
 	"internal/phase/section.Score": {
 		"Interval *Interval":    released,
 		"ByClass *ScoreByClass": "a results.ScoreByClass",
-		"Private *Score":        "the private classifier's, from the same released sums",
+		"Private *Score":        "the direct classifier's, from the same released sums",
 		"Right float64":         released,
 		"Wrong float64":         released,
 		"Chance float64":        setting,

@@ -1,5 +1,5 @@
 // Package linear is the phase that trains a linear classifier on an encoder's features of whole private images. It runs
-// beside a generator with a share of the budget, or alone in a direct run. See docs/method.md#the-private-classifier.
+// beside a generator with a share of the budget, or alone in a direct run. See docs/method.md#the-direct-classifier.
 package linear
 
 import (
@@ -146,7 +146,7 @@ func (l learner) Save(out *phase.Output) error {
 
 func (p *linear) Forecast() phase.Forecast {
 	f := p.cost()
-	f.Summary = fmt.Sprintf("linear: ε %.3g by itself, in a run of ε %g; trains the private classifier, which is handed out beside the images", p.Epsilon, p.run.Spec.Privacy.Epsilon)
+	f.Summary = fmt.Sprintf("linear: ε %.3g by itself, in a run of ε %g; trains the direct classifier, which is handed out beside the images", p.Epsilon, p.run.Spec.Privacy.Epsilon)
 	f.Details = map[string]float64{"epsilon": p.Epsilon, "noise_multiplier": p.Mechanisms[0].NoiseMultiplier()}
 	return f
 }
@@ -160,9 +160,9 @@ func (p *linear) cost() phase.Forecast {
 
 func (p *linear) Report(ctx context.Context, o *phase.Outcome) (section.Section, error) {
 	if !disk.Exists(o.Folder.Share(linearmodel.File)) {
-		return o.Summarise("This phase ended before it had trained the private classifier."), nil
+		return o.Summarise("This phase ended before it had trained the direct classifier."), nil
 	}
-	s := o.Summarise("The private classifier, " + linearmodel.File + ", is a linear model on a pre-trained encoder's features of the real images. " +
+	s := o.Summarise("The direct classifier, " + linearmodel.File + ", is a linear model on a pre-trained encoder's features of the real images. " +
 		"It has no part in generating images. 'dploda classify' applies it to yours.")
 	if o.Test == nil || len(p.run.Classes) < 2 {
 		return s, nil
@@ -172,7 +172,7 @@ func (p *linear) Report(ctx context.Context, o *phase.Outcome) (section.Section,
 		return s, err
 	}
 	s.Phase.Ablations = []*section.Ablation{{
-		TrainedOn: "the real images, privately", Meaning: "The private classifier, by its part of ε.", Accuracy: new(classifier.Accuracy(o.Test, predicted)),
+		TrainedOn: "the real images, privately", Meaning: "The direct classifier, by its part of ε.", Accuracy: new(classifier.Accuracy(o.Test, predicted)),
 	}}
 	return s, nil
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/dploda/dploda/internal/phase/segmenter"
 )
 
-// A variant is a score of so many classes, attributes and kinds of region, and of a private classifier or none.
+// A variant is a score of so many classes, attributes and kinds of region, and of a direct classifier or none.
 type variant struct {
 	name                   string
 	classes, labels, kinds int
@@ -45,7 +45,7 @@ func (v variant) of(trainer phase.Method) phase.Method {
 	}}
 }
 
-// withModels brings its own probe, segmenter and private classifier, since an audit draws no images.
+// withModels brings its own probe, segmenter and direct classifier, since an audit draws no images.
 type withModels struct {
 	phase.Phase
 	models func() (phase.Models, error)

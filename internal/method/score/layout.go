@@ -10,7 +10,7 @@ import (
 )
 
 // layout returns the length of the class's counts, and the norm of a unit's whole vector. The counts are followed by those of
-// the private classifier, the attributes' histograms and the segmenter's overlaps. Counts and overlaps each have a norm of 1.
+// the direct classifier, the attributes' histograms and the segmenter's overlaps. Counts and overlaps each have a norm of 1.
 func layout(r *phase.Run) (classDim int, norm float64) {
 	labelled, annotated := len(r.Attributes) > 0, !r.Regions.Empty()
 	if len(r.Classes) > 1 || !labelled && !annotated {
@@ -34,7 +34,7 @@ func extensionDim(r *phase.Run) int {
 	return linearDim(r) + labelprobe.For(r).Dim() + segmenter.For(r).Dim()
 }
 
-// linearDim is the length of the private classifier's counts.
+// linearDim is the length of the direct classifier's counts.
 func linearDim(r *phase.Run) int {
 	if !r.ScoresLinear() {
 		return 0

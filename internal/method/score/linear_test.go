@@ -15,7 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/phase/section"
 )
 
-// The private classifier's counts lie between the other's and the labels' histograms, and the whole vector must not be clipped.
+// The direct classifier's counts lie between the other's and the labels' histograms, and the whole vector must not be clipped.
 func TestWithoutNoiseBothClassifiersGetTheirExactAccuracy(t *testing.T) {
 	const n = 60
 	r := runOf(n, 3, 6, 10)

@@ -1,5 +1,5 @@
 // Package score is the phase that releases noisy counts, by class, of the held-out units that the
-// run's classifier gets right and wrong, and likewise for its private classifier. With several labels, the same release has the histograms of package labelprobe,
+// run's classifier gets right and wrong, and likewise for its direct classifier. With several labels, the same release has the histograms of package labelprobe,
 // and with masks or boxes the overlaps of package segmenter.
 package score
 

@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/phase/task"
 )
 
-// extended adds the private classifier's counts, the histograms of a unit's attributes and the overlaps of its regions to its vector, before that is clipped.
+// extended adds the direct classifier's counts, the histograms of a unit's attributes and the overlaps of its regions to its vector, before that is clipped.
 type extended struct {
 	*task.Score
 	run      *phase.Run

@@ -28,7 +28,7 @@ type Score struct {
 	Chance float64 `json:"chance,omitempty"`
 	// ByClass is absent where the score released only totals.
 	ByClass *ScoreByClass `json:"by_class,omitempty"`
-	// Private is the score of the private classifier on the same units, in a run that has one beside its images.
+	// Private is the score of the direct classifier on the same units, in a run that has one beside its images.
 	Private *Score `json:"private_classifier,omitempty"`
 }
 
@@ -173,7 +173,7 @@ func (s *Score) Poor() bool {
 	return s.Accuracy != nil && constant > 0 && *s.Accuracy < (1+constant)/2
 }
 
-// Gap returns by how much the private classifier is more accurate, and whether that is beyond chance. The test is one-sided
+// Gap returns by how much the direct classifier is more accurate, and whether that is beyond chance. The test is one-sided
 // at 5 %, and cautious: it takes the two errors for independent, although both classifiers find the same units hard.
 func (s *Score) Gap() (gap float64, clear bool) {
 	var deviation float64

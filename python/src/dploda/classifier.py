@@ -1,4 +1,4 @@
-"""`dploda classify`: a share's private classifier, on folders and arrays."""
+"""`dploda classify`: a share's direct classifier, on folders and arrays."""
 
 import json
 import os
@@ -32,7 +32,7 @@ class Predictions:
 
 
 class Classifier:
-    """The private classifier of a run's folder or its share/, or a file that adapt has saved.
+    """The direct classifier of a run's folder or its share/, or a file that adapt has saved.
 
     encoder is the folder of the run's encoder, for a machine that cannot download it.
     """

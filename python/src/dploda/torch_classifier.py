@@ -1,4 +1,4 @@
-"""The private classifier in PyTorch. Classifier.module makes one."""
+"""The direct classifier in PyTorch. Classifier.module makes one."""
 
 import json
 from pathlib import Path

@@ -24,7 +24,7 @@ func planStages(spec *config.RunSpec) (plan []plannedStage) {
 	add(spec.Mixture != nil, "mixture", "mixture", rundir.StageFit)
 	add(spec.Guide != nil, "guide", "guide", rundir.StageFit)
 	add(spec.Regions != nil, "regions", "regions", rundir.StageFit)
-	add(spec.LinearShare() > 0, "private classifier", "linear", rundir.StageFit)
+	add(spec.LinearShare() > 0, "direct classifier", "linear", rundir.StageFit)
 	add(spec.Direct == nil, "fine-tune", "finetune", rundir.StageFit)
 	add(spec.Direct != nil, "train", "direct", rundir.StageFit)
 	add(spec.Direct == nil, "sample", "", rundir.StageSample)

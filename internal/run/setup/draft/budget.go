@@ -11,11 +11,11 @@ import (
 // Source: the rows "no adapters" of tools/suite.py.
 const adapterShare = 0.015
 
-// divideBudget sets the shares of mixture, guide and private classifier. Where classes are small, noise in the guide's means is most of the loss.
+// divideBudget sets the shares of mixture, guide and direct classifier. Where classes are small, noise in the guide's means is most of the loss.
 // As they grow, that noise stops mattering long before the mixture's does, whose components have far fewer units.
 func divideBudget(r *phase.Run) error { return divideBudgetBeside(r, linearShare) }
 
-// divideBudgetBeside takes the rule for the private classifier's fraction.
+// divideBudgetBeside takes the rule for the direct classifier's fraction.
 func divideBudgetBeside(r *phase.Run, classifier func(r *phase.Run, effectiveSize float64) float64) error {
 	const (
 		// The mixture's part of what it and the guide get: for small classes, for large ones, and for large ones with an encoder and one label.

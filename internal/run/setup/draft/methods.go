@@ -146,8 +146,8 @@ func setLearningRate(f *config.Finetune, rate float64) {
 	f.LearningRate, f.FinalLearningRate = rate, math.Round(rate*1e6)/1e7
 }
 
-// linearSteps are those of a private classifier that has the whole budget.
+// linearSteps are those of a direct classifier that has the whole budget.
 const linearSteps = linear.DirectSteps
 
-// linearShare is the part of the budget that the private classifier gets beside the images.
+// linearShare is the part of the budget that the direct classifier gets beside the images.
 var linearShare = linear.TunedShare

@@ -6,7 +6,7 @@ import (
 )
 
 // asExported changes today's tuned values to those of a run whose exported checkpoint lacks them. A restored run must
-// go on with the values that its ε was spent on. Such a run has no private classifier.
+// go on with the values that its ε was spent on. Such a run has no direct classifier.
 func asExported(r *phase.Run) error {
 	if r.Spec.Mixture == nil {
 		stored.ExportedLoDA(r.Spec, r.Base.Text != nil)
