@@ -29,7 +29,7 @@ func TestAnAnswerIsRecalledForItsOwnQuestionAlone(t *testing.T) {
 		{[]step{{pair{adding, 0.1, 1}, 8}}, 1e-5, roughly},
 		{[]step{{pair{removing, next(0.1), 1}, 8}}, 1e-5, roughly},
 		{[]step{{pair{removing, 0.1, next(1)}, 8}}, 1e-5, roughly},
-		{[]step{{one.pair, 7}}, 1e-5, roughly},
+		{[]step{{one.distributions, 7}}, 1e-5, roughly},
 	}
 	for range 2 {
 		for i, q := range questions {

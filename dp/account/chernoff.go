@@ -15,7 +15,7 @@ func newMoments(steps []step, logMass []float64) moments {
 	m := moments{steps, make([][]atom, len(steps))}
 	for i, s := range steps {
 		lo, hi := s.bounds(logMass[i])
-		s.nodes(lo, hi, func(mass, loss float64) {
+		s.outline(lo, hi, func(mass, loss float64) {
 			if mass > 0 {
 				m.atoms[i] = append(m.atoms[i], atom{math.Log(mass), loss})
 			}

@@ -11,6 +11,8 @@
 // them and stands beside every ε as a cross-check. That the pairs dominate
 // a step is proved in docs/mechanism.md, "Accounting".
 //
+// GroupEpsilon is the same for several units together, such as the images of one person.
+//
 // Slack, Surplus and Price compare two compositions at every ε, for runs that are chosen after
 // earlier outputs were seen.
 package account

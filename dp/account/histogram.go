@@ -44,7 +44,7 @@ func (p pair) spacing() float64 {
 
 // upper returns the upper histogram of one step.
 func (p pair) upper() histogram {
-	l := p.discretize(p.spacing(), math.Log(tailMass), math.Inf(-1))
+	l := discretize(p, p.spacing(), math.Log(tailMass), math.Inf(-1))
 	return histogram{
 		spacing: l.spacing, first: l.first, p: l.mass,
 		lost: math.Exp(l.logInfinite), relativeError: l.relativeError(),

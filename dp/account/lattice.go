@@ -45,7 +45,7 @@ type lattice struct {
 //
 // The top that is cut off goes to infinity, the bottom to the cut's loss, which is
 // not below floor.
-func (p pair) discretize(spacing, logMass, floor float64) lattice {
+func discretize(p distributions, spacing, logMass, floor float64) lattice {
 	lo, hi := p.bounds(logMass)
 	lo = math.Max(lo, math.Min(hi, p.inverse(floor)))
 	first := int(math.Floor(p.loss(lo) / spacing))

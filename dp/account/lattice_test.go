@@ -50,7 +50,7 @@ func TestLatticeDominates(t *testing.T) {
 		logMass := -rapid.Float64Range(5, 50).Draw(rt, "-log cut")
 		lo, hi := p.bounds(logMass)
 		spacing := (p.loss(hi) - p.loss(lo)) / rapid.Float64Range(3, 3000).Draw(rt, "cells")
-		l := p.discretize(spacing, logMass, math.Inf(-1))
+		l := discretize(p, spacing, logMass, math.Inf(-1))
 		cut := math.Exp(logMass)
 		mass, other := math.Exp(l.logInfinite), 0.0
 		for i, m := range l.mass {
@@ -130,7 +130,7 @@ func TestSolveEqualsConvolution(t *testing.T) {
 		whole := lattice{curve.window.spacing, 0, []float64{1}, math.Inf(-1)}
 		for _, s := range c.steps {
 			logMass := math.Log(c.delta) + cutOff - math.Log(s.count*float64(len(c.steps)))
-			one := s.discretize(curve.window.spacing, logMass, -negligible/curve.window.tilt)
+			one := discretize(s, curve.window.spacing, logMass, -negligible/curve.window.tilt)
 			for range int(s.count) {
 				whole = convolve(whole, one)
 			}

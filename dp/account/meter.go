@@ -213,7 +213,7 @@ func newCurvature(steps []step, delta, tolerance float64) *curvature {
 		spacing = width / float64(size-4)
 		c := &curvature{steps, window{spacing, tilt, size, int(math.Ceil(top / spacing)), tail}, nil, fourier.NewFFT(size)}
 		for i, s := range steps {
-			c.spectra = append(c.spectra, c.window.transform(c.fft, s.discretize(spacing, logMass[i], -negligible/tilt)))
+			c.spectra = append(c.spectra, c.window.transform(c.fft, discretize(s, spacing, logMass[i], -negligible/tilt)))
 		}
 		found := c.solve(steps, delta)
 		switch enough := n*(found.slope+1)*spacing*spacing/12 <= 1.1*math.Max(leastError, tolerance*found.epsilon); {

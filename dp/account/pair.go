@@ -29,6 +29,19 @@ func (a Adjacency) sensitivity() float64 {
 	return 1
 }
 
+// distributions is a dominating pair (P, Q) on the real line, whose privacy loss increases with y. The type pair
+// describes the methods.
+type distributions interface {
+	loss(y float64) float64
+	inverse(loss float64) float64
+	below(y float64) float64
+	logAbove(y float64) float64
+	bounds(logMass float64) (lo, hi float64)
+	nodes(a, b float64, visit func(mass, loss float64))
+	// outline is like nodes, but promises no accuracy. It serves to choose a lattice, and no bound rests on it.
+	outline(a, b float64, visit func(mass, loss float64))
+}
+
 // pair is the dominating pair (P, Q) of one step: one-dimensional distributions
 // whose hockey-stick divergence is at least that of the step on any adjacent
 // data sets, at every ε (docs/mechanism.md, "Accounting", has the proofs). With
@@ -153,8 +166,17 @@ func bisect(lo, hi float64, holds func(float64) bool) float64 {
 // a panel of w scales errs by about w²ⁿ·(n!)⁴/((2n+1)·(2n)!³).
 func (p pair) nodes(a, b float64, visit func(mass, loss float64)) {
 	square := p.sigma * p.sigma
+	scale := func(y float64) float64 { return 1 / ((math.Abs(y)+1)/square + 1/p.sigma) }
+	integrate(a, b, scale, func(y, weight float64) { visit(weight*p.density(y), p.loss(y)) })
+}
+
+func (p pair) outline(a, b float64, visit func(mass, loss float64)) { p.nodes(a, b, visit) }
+
+// integrate visits the nodes and weights of a composite Gauss-Legendre rule on [a, b]. No panel is wider than the
+// scale at its lower end.
+func integrate(a, b float64, scaleAt func(y float64) float64, visit func(y, weight float64)) {
 	for a < b {
-		scale := 1 / ((math.Abs(a)+1)/square + 1/p.sigma)
+		scale := scaleAt(a)
 		width := math.Min(b-a, scale)
 		r := &rules[2]
 		switch {
@@ -164,10 +186,10 @@ func (p pair) nodes(a, b float64, visit func(mass, loss float64)) {
 			r = &rules[1]
 		}
 		for i, x := range r.x {
-			y := a + width*x
-			visit(width*r.weight[i]*p.density(y), p.loss(y))
+			visit(a+width*x, width*r.weight[i])
 		}
-		if a += width; b-a < 1e-9*width {
+		a += width
+		if b-a < 1e-9*width {
 			return
 		}
 	}

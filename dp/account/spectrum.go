@@ -8,7 +8,7 @@ import (
 
 // step is one kind of step and how many there are.
 type step struct {
-	pair
+	distributions
 	count float64
 }
 

@@ -1,0 +1,142 @@
+package account
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+)
+
+// Group is what one run may spend on several units together, such as the images of one person.
+type Group struct {
+	Units int
+	// Events read the units. Parallel, if there are any, read some of the units in place of Events; it is unknown which.
+	Events, Parallel []Event
+}
+
+// GroupEpsilon returns an ε at which the composition of some runs is proved to be (ε, δ)-DP, if all units of each
+// run's group are added, removed or replaced together. It is never below the true ε, and about a thousandth of itself
+// above it. The runs must all have been chosen before the first one's outputs.
+func GroupEpsilon(runs []Group, delta float64, a Adjacency) (float64, error) {
+	_, err := NewMeter(delta, a)
+	if err != nil {
+		return 0, err
+	}
+	var parts []part
+	for _, run := range runs {
+		if run.Units < 1 {
+			return 0, fmt.Errorf("a group has %d units, it must have one at least", run.Units)
+		}
+		for _, events := range [][]Event{run.Events, run.Parallel} {
+			c, err := merge(events, a)
+			if err != nil {
+				return 0, err
+			}
+			parts = append(parts, part{c, run.Units})
+		}
+	}
+	return answers.recall([]any{"group", parts, delta, a}, func() float64 {
+		return worstDivision(parts, func(some []part) float64 { return partsEpsilon(some, delta, a) })
+	}), nil
+}
+
+// part is some steps, and the most units of a group that they may read.
+type part struct {
+	composition
+	units int
+}
+
+// mostDivisions bounds the work of worstDivision, which one run of a thousand units stays within.
+const mostDivisions = 40
+
+// worstDivision bounds ε over all ways in which each run may divide its units between its two parts. The parts of a
+// run follow each other, and each has all of the run's units.
+//
+// It is a search by branch and bound. ε grows with the units of every part, so parts that together have more units
+// than their run bound a range of divisions. The range with the highest bound is halved until it is a single division.
+func worstDivision(parts []part, epsilon func([]part) float64) float64 {
+	type divisions struct {
+		parts []part
+		bound float64
+	}
+	open := []divisions{{parts, epsilon(parts)}}
+	for {
+		slices.SortFunc(open, func(x, y divisions) int { return cmp.Compare(y.bound, x.bound) })
+		worst := open[0]
+		widest, width := 0, 0
+		for i := 0; i < len(parts); i += 2 {
+			surplus := worst.parts[i].units + worst.parts[i+1].units - parts[i].units
+			if surplus > width && !parts[i].free() && !parts[i+1].free() {
+				widest = i
+				width = surplus
+			}
+		}
+		if width == 0 || len(open) == mostDivisions {
+			return worst.bound
+		}
+		lower := slices.Clone(worst.parts)
+		lower[widest].units -= (width + 1) / 2
+		upper := slices.Clone(worst.parts)
+		upper[widest+1].units -= width/2 + 1
+		open[0] = divisions{lower, epsilon(lower)}
+		open = append(open, divisions{upper, epsilon(upper)})
+	}
+}
+
+// free reports whether the composition has no step that reads anybody.
+func (c composition) free() bool { return len(c.mechanisms) == 0 && c.mu2 == 0 && !c.unnoised }
+
+// partsEpsilon returns ε of the composition of all parts.
+func partsEpsilon(parts []part, delta float64, a Adjacency) float64 {
+	parts = slices.DeleteFunc(slices.Clone(parts), func(p part) bool { return p.units == 0 })
+	// mu2 is that of the steps without sampling, and sampledMu2 that which the others would have without it.
+	var mu2, sampledMu2, mostAddingLoss float64
+	for _, p := range parts {
+		if p.unnoised {
+			return math.Inf(1)
+		}
+		k := float64(p.units)
+		mu2 += k * k * p.mu2
+		for i, m := range p.mechanisms {
+			steps := float64(p.counts[i])
+			sampledMu2 += steps * math.Pow(k*a.sensitivity()/m.sigma, 2)
+			mostAddingLoss -= steps * k * math.Log1p(-m.q)
+		}
+	}
+	gaussian := func(mu2 float64) float64 { return gaussianEpsilon(math.Sqrt(mu2*(1+gaussianRounding)), delta) }
+	withoutSampling := gaussian(mu2 + sampledMu2)
+	if sampledMu2 == 0 || withoutSampling == 0 || math.IsInf(withoutSampling, 1) {
+		return withoutSampling
+	}
+	var worst float64
+	for _, d := range a.directions() {
+		bound := withoutSampling
+		if d == adding { // see addingBound
+			bound = min(bound, (gaussian(mu2)+mostAddingLoss)*(1+inflation))
+		}
+		if bound > worst {
+			worst = max(worst, min(bound, partsAlong(d, parts, mu2, delta)))
+		}
+	}
+	return worst
+}
+
+// partsAlong returns ε of the parts in one direction. Their steps without sampling have the given μ² together.
+func partsAlong(d direction, parts []part, mu2, delta float64) float64 {
+	var steps []step
+	var rounding float64
+	for _, p := range parts {
+		for i, m := range p.mechanisms {
+			pair := newGroupPair(d, m, p.units)
+			count := float64(p.counts[i])
+			steps = append(steps, step{pair, count})
+			rounding += count * pair.rounding
+		}
+	}
+	if mu2 > 0 {
+		steps = append(steps, step{pair{removing, 1, 1 / math.Sqrt(mu2*(1+gaussianRounding))}, 1})
+	}
+	// Rounding may have lowered the masses, which δ pays for, and the losses, which ε does.
+	delta *= math.Exp(-rounding)
+	return newCurvature(steps, delta, roughly).solve(steps, delta).epsilon + rounding
+}
