@@ -50,3 +50,32 @@ func TestAFaultInTheSelfCheckLeavesTheFallback(t *testing.T) {
 		}
 	}
 }
+
+// TestTheCheckReachesABlocksSecondTile: with four lanes every convolution of the check has one tile, so only the step on
+// two blocks launches two. A fault in those launches alone must fail the check.
+func TestTheCheckReachesABlocksSecondTile(t *testing.T) {
+	table, err := driver.Open(emulation.Library(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	convolutions := map[driver.Function]bool{}
+	faulty := *table
+	faulty.Function = func(m driver.Module, name string) (driver.Function, error) {
+		f, err := table.Function(m, name)
+		convolutions[f] = strings.HasPrefix(name, "convolution_")
+		return f, err
+	}
+	faulty.Launch = func(s driver.Stream, l driver.Launch) error {
+		if convolutions[l.Function] && l.Grid[0] == 2 {
+			return nil
+		}
+		return table.Launch(s, l)
+	}
+	d, err := cuda.New(&faulty, cuda.Options{Precision: cuda.BFloat16, Lanes: 4})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := check(d); err == nil || !strings.Contains(err.Error(), "several tiles") {
+		t.Errorf("the check gives %v", err)
+	}
+}
