@@ -28,10 +28,16 @@ type labelled struct {
 	// names are the labels' names, if the data have any.
 	names   []string
 	anySide bool // idx files may hold images beyond maxSide
+	// slices take the place of the shape and the pixels in an array of volumes, which has perVolume of them for each.
+	slices    []codec.Image
+	perVolume int
 }
 
 // picture is image i.
 func (l *labelled) picture(i int) codec.Image {
+	if l.slices != nil {
+		return l.slices[i]
+	}
 	n := l.c * l.h * l.w
 	var stored []uint8
 	if l.whole != nil {
@@ -53,7 +59,7 @@ func (l *labelled) picture(i int) codec.Image {
 
 // transformed is the data set of the images.
 func (l *labelled) transformed(t Transform, classes []string) (*Memory, error) {
-	if t == (Transform{}) && l.steps == [4]int{} && (l.anySide || max(l.h, l.w) <= maxSide) { // no second copy is needed
+	if t == (Transform{}) && l.slices == nil && l.steps == [4]int{} && (l.anySide || max(l.h, l.w) <= maxSide) { // no second copy is needed
 		return fromSpool(l.c, l.h, l.w, classes, l.pixels, l.labels)
 	}
 	b := builder{transform: t}
@@ -70,15 +76,18 @@ type npy struct{ *arrays.NPY }
 
 func openNPY(file io.Reader) (*npy, error) {
 	a, err := arrays.OpenNPY(file)
-	if err == nil && (len(a.Shape) == 0 || len(a.Shape) > 4) {
-		err = problem.ArrayShape.Errorf("has %d dimensions; images have 3 or 4 and labels 1", len(a.Shape))
+	if err == nil && (len(a.Shape) == 0 || len(a.Shape) > 4 && (&npy{a}).volumeShape() == nil) {
+		err = problem.ArrayShape.Errorf("has %d dimensions; images have 3 or 4, volumes 4 and labels 1", len(a.Shape))
 	}
 	return &npy{a}, err
 }
 
 // images reads an array [n, height, width], [n, height, width, channels] or
-// [n, channels, height, width] that takes at most so many bytes.
-func (a *npy) images(most int64) (*labelled, error) {
+// [n, channels, height, width] that takes at most so many bytes. Where slices are declared, it holds volumes.
+func (a *npy) images(most int64, declared codec.Slices) (*labelled, error) {
+	if declared.Count > 0 {
+		return a.volumes(most, declared)
+	}
 	l, err := a.imageShape()
 	switch n := a.Count(); {
 	case err != nil:
@@ -106,6 +115,8 @@ func (a *npy) imageShape() (*labelled, error) {
 	switch {
 	case a.Kind == 'U' || a.Kind == 'S':
 		return nil, errors.New("holds text; images are uint8 from 0 to 255")
+	case len(shape) > 4:
+		return nil, a.needsSlices()
 	case len(shape) < 3:
 		return nil, problem.ArrayShape.Errorf("has %d dimensions; images have [n, height, width] or [n, height, width, channels]: reshape it", len(shape))
 	}
@@ -130,7 +141,7 @@ func (a *npy) imageShape() (*labelled, error) {
 		case channels(1):
 			l.c, l.h, l.w, l.steps = shape[1], shape[2], shape[3], [4]int(steps)
 		default:
-			return nil, problem.ArrayShape.Errorf("has the shape %v; one dimension of [n, height, width, channels] must be 1 (grey) or 3 (RGB)", shape)
+			return nil, a.needsSlices()
 		}
 	}
 	if plane := l.h * l.w; l.steps[0] == l.c*plane && l.steps[2] == l.w && l.steps[3] == 1 && (l.c == 1 || l.steps[1] == plane) {

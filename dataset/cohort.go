@@ -98,6 +98,7 @@ func (o *Opened) part(kept []int) *Opened {
 	part.Attributes = pick(o.Attributes, kept)
 	part.flags = pick(o.flags, kept)
 	part.tags = pick(o.tags, kept)
+	part.views = pick(o.views, kept)
 	part.keepSeries()
 	if o.Annotation != nil {
 		part.Annotation = func(i int) regions.Annotation { return o.Annotation(kept[i]) }

@@ -131,6 +131,7 @@ func digestOfUnit(d Dataset, images []uint32) unitDigest {
 		all.Write(words("labels", labelsOf(d, int(i))...))
 		hashAnnotation(all, d, int(i))
 	}
+	hashStudies(all, d, images)
 	if blank {
 		return unitDigest{}
 	}

@@ -26,9 +26,12 @@ func dicomFiles(l *layout.Listing) []taggedFile {
 	return slices.DeleteFunc(readTags(l, files), func(f taggedFile) bool { return f.Kind == "" })
 }
 
-// skipKinds removes the DICOM files of some kinds from a listing, each for its own tags alone. It returns
+// skipKinds removes the DICOM files from a listing that a layout passes over, each for its own tags and row alone. It returns
 // the usable ones that stay, and the paths of those that go.
-func skipKinds(l *layout.Listing, files []taggedFile, kinds []string) (kept []taggedFile, skipped []string) {
+func skipKinds(l *layout.Listing, files []taggedFile, y layout.Layout) ([]taggedFile, []string) {
+	var kept []taggedFile
+	var skipped []string
+	chosen := seriesChooser(y.Series)
 	index := make(map[string]int, len(files))
 	for i, f := range files {
 		index[f.file] = i
@@ -36,7 +39,9 @@ func skipKinds(l *layout.Listing, files []taggedFile, kinds []string) (kept []ta
 	rest := make([]datadir.File, 0, len(l.Images))
 	for _, f := range l.Images {
 		i, dicom := index[f.Path]
-		if dicom && slices.Contains(kinds, files[i].Kind) {
+		// A table of series chooses among them.
+		unlisted := y.Table.Tag == layout.SeriesInstanceUID && f.Unusable == layout.NoRow
+		if dicom && (slices.Contains(y.SkipDICOM, files[i].Kind) || !chosen(files[i]) || unlisted) {
 			skipped = append(skipped, f.Path)
 			continue
 		}
@@ -109,8 +114,9 @@ func (f *Found) selectDICOM(l *layout.Listing) []series {
 		}
 	}
 	f.Remarks = append(f.Remarks, aboutSkipped(files, f.SkipDICOM)...)
-	files, _ = skipKinds(l, files, f.SkipDICOM)
-	all := seriesOf(files)
+	kept, _ := skipKinds(l, files, f.Layout)
+	all := seriesOf(kept)
+	f.tellOfSeries(files, all)
 	pickSlices(l, all, f.Slices)
 	return all
 }

@@ -74,6 +74,7 @@ func Sequence(key []byte, d Dataset, units *Units) [sha256.Size]byte {
 			mac.Write(d.Image(int(i)))
 			hashAnnotation(mac, d, int(i))
 		}
+		hashStudies(mac, d, images)
 	}
 	return [sha256.Size]byte(mac.Sum(nil))
 }

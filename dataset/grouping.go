@@ -83,14 +83,14 @@ func (g Grouping) Foresee(s Source) (*Units, error) {
 		if err != nil {
 			return nil, err
 		}
-		return g.of(roster{n: len(l.labels), arrays: &s})
+		return g.of(roster{n: len(l.labels), names: l.volumeNames(Train), arrays: &s})
 	}
 	l, err := s.list(Train)
 	if err != nil {
 		return nil, err
 	}
 	defer l.Close()
-	files, skipped := skipKinds(l, dicomFiles(l), s.Layout.SkipDICOM)
+	files, skipped := skipKinds(l, dicomFiles(l), s.Layout)
 	r := roster{names: make([]string, 0, len(l.Images)), unsure: s.LeaveOut, source: &s, series: seriesOf(files), leftOut: skipped}
 	for _, f := range l.Images {
 		if s.LeaveOut && (f.Unusable != "" || !datadir.MayBeImage(f.Path)) {
@@ -175,6 +175,9 @@ func (r roster) files() roster {
 	if r.names != nil {
 		r.names = slices.Compact(slices.Clone(r.names))
 		r.n = len(r.names)
+	}
+	if r.arrays != nil { // tables know their volumes by numbers
+		r.names = nil
 	}
 	return r
 }

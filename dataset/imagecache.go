@@ -72,7 +72,7 @@ func readThrough[T any](key cacheKey, l *layout.Listing, f datadir.File, s codec
 		return cache.ID{}
 	}
 	id = identify()
-	for i := range max(s.Count, 1) {
+	for i := range max(s.Count*len(s.Planes()), 1) {
 		if v, ok := cached(sliceID(id, i, true)); ok {
 			return append(all, v), id, nil
 		}

@@ -325,7 +325,7 @@ func TestPixelsAreThoseOfThisVersion(t *testing.T) {
 	add(colours, Transform{Channels: Grey})
 	add(withEXIF(colours, binary.BigEndian, 6), Transform{})
 	add(testfiles.PNG(t, testfiles.Drawn(image.NewNRGBA(image.Rect(0, 0, 5, 3)))), Transform{Background: White})
-	const magic, want = "dploda kept images 5\n", "bc2ced88cd319204dfadde1645824053473209cee331113aeae3e3bf0acfb227"
+	const magic, want = "dploda kept images 6\n", "bc2ced88cd319204dfadde1645824053473209cee331113aeae3e3bf0acfb227"
 	if got := fmt.Sprintf("%x", sum.Sum(nil)); got != want || cache.Magic != magic {
 		t.Errorf("the pixels' hash is %s, want %s; the number is that of %q", got, want, cache.Magic)
 	}

@@ -17,7 +17,7 @@ func (s Source) NeedsManifest(g Grouping) bool {
 	if s.Kind != KindFolder {
 		return false
 	}
-	if s.Layout.Table.Folder > 0 || len(s.Layout.Join) > 0 || g.File != "" && g.spec(roster{source: &s}).File == "" {
+	if s.Layout.Table.NamesGroups() || len(s.Layout.Join) > 0 || g.File != "" && g.spec(roster{source: &s}).File == "" {
 		return true
 	}
 	t, err := layout.Open(s.Layout, s.Folder)

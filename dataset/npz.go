@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"github.com/dploda/dploda/internal/data/archive"
+	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/format/terminal"
 )
@@ -216,25 +217,25 @@ func readName(name string) arrayName {
 }
 
 // readArrayPair reads images and labels that belong together.
-func readArrayPair(p arrayFolder, pair arrayPair) (*labelled, error) {
+func readArrayPair(p arrayFolder, pair arrayPair, declared codec.Slices) (*labelled, error) {
 	var l *labelled
 	err := p.array(pair.images, func(a *npy, most int64) (err error) {
-		l, err = a.images(most)
+		l, err = a.images(most, declared)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	images := l.pixels.Len() / (l.c * l.h * l.w)
 	if err := p.array(pair.labels, func(a *npy, most int64) (err error) {
 		l.labels, l.names, err = a.classes()
 		return err
 	}); err != nil {
 		return nil, err
 	}
-	if images != len(l.labels) {
+	if l.count() != len(l.labels) {
 		return nil, problem.ArrayLengths.Errorf("%s: its arrays %s and %s do not belong together: they have different lengths", p.Where, pair.images, pair.labels)
 	}
+	l.labelSlices()
 	return l, nil
 }
 

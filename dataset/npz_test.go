@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/dploda/dploda/internal/data/archive"
+	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/format/arrays"
 )
@@ -208,7 +209,7 @@ func readNumpy(file []byte) (l *labelled, labels []uint16, names []string, err e
 	if err == nil && len(a.Shape) < 3 {
 		labels, names, err = a.classes()
 	} else if err == nil {
-		l, err = a.images(arrays.MaxBytes)
+		l, err = a.images(arrays.MaxBytes, codec.Slices{})
 	}
 	return l, labels, names, err
 }
@@ -239,7 +240,7 @@ func TestNPYRefuses(t *testing.T) {
 		{"records", npyFile("{'descr': [('a', '<i4')], 'fortran_order': False, 'shape': (1,), }"), "has records as values; images are numbers, and labels numbers or text"},
 		{"complex", npyFile(npyDictOf("<c8", "2,"), make([]byte, 16)...), `has values of numpy's type "c8"; images are uint8 from 0 to 255, and labels whole numbers or text: convert it`},
 		{"no width", npyFile(npyDictOf("|S0", "2,")), `has values of numpy's type "S0"; images are uint8 from 0 to 255, and labels whole numbers or text: convert it`},
-		{"scalar", npyFile(npyDictOf("|u1", ""), 1), "has 0 dimensions; images have 3 or 4 and labels 1"},
+		{"scalar", npyFile(npyDictOf("|u1", ""), 1), "has 0 dimensions; images have 3 or 4, volumes 4 and labels 1"},
 		{"too large", npyFile(npyDictOf("|u1", "1000000, 1000000, 3"), 1), "announces more than 17179869184 bytes"},
 		{"overflow", npyFile(npyDictOf("<u8", "4294967295, 4294967295, 4294967295"), 1), "announces more than 17179869184 bytes"},
 		{"long text", npyFile(npyDictOf("<U4000", "4294967295,"), 1), "announces more than 17179869184 bytes"},
@@ -260,7 +261,7 @@ func TestNPYRefuses(t *testing.T) {
 		{"empty words", npyFile(npyDictOf("|S2", "2,"), 'a', 0, 0, 0), "has labels that are empty or no text: in words each must be UTF-8 without control characters"},
 		{"Latin-1", npyFile(npyDictOf("|S2", "1,"), 'a', 0xe4), "has labels that are empty or no text: in words each must be UTF-8 without control characters"},
 		{"no code point", npyFile(npyDictOf("<U1", "1,"), 0, 0, 0, 0xff), "has labels that are empty or no text: in words each must be UTF-8 without control characters"},
-		{"channels in the middle", npyBytes(1, 2, 3, 2), "has the shape [1 2 3 2]; one dimension of [n, height, width, channels] must be 1 (grey) or 3 (RGB)"},
+		{"channels in the middle", npyBytes(1, 2, 3, 2), "has the shape [1 2 3 2]: if it holds volumes, say with data.slices.count (--slices N of 'dploda init') how many slices of each to read; of images, one dimension of [n, height, width, channels] must be 1 (grey) or 3 (RGB)"},
 		{"channels first or last", npyFile(npyDictOf("<i2", "1, 3, 2, 3"), make([]byte, 36)...), "has the shape [1 3 2 3], in which the channels may come first or last: save it as uint8 with the shape [n, height, width, channels]"},
 		{"no pixels", npyBytes(0, 2, 2), "holds no pixels"},
 		{"words as images", npyFile(npyDictOf("|S1", "1, 1, 1"), 'a'), "holds text; images are uint8 from 0 to 255"},
@@ -335,7 +336,7 @@ func FuzzNPZ(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if l, err := readArrayPair(in, pair); err == nil {
+		if l, err := readArrayPair(in, pair, codec.Slices{}); err == nil {
 			checkLabelled(t, l)
 		}
 	})

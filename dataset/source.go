@@ -37,6 +37,8 @@ type Source struct {
 	// Annotations are the masks or boxes of KindFolder or KindNPZ; nil: none are read.
 	Annotations *annotation.Spec
 	Transform   Transform
+	// AnswerFor says which images form a Study: ForVolume and so on, or a pattern as in Grouping.Pattern. With "" each is its own.
+	AnswerFor string
 	// LeaveOut leaves out the files that cannot be used, each for itself, where
 	// Open refuses them otherwise.
 	LeaveOut bool
@@ -51,7 +53,7 @@ type Source struct {
 type Opened struct {
 	*Memory
 	// Names are the images' paths within an image folder, CLASS/FILE; nil for
-	// data in which images have numbers only. The slices of a volume follow each other under its path.
+	// data in which images have numbers only. The slices of a volume follow each other under its path or, in an array, its number.
 	Names []string
 	// LeftOut are the files that Source.LeaveOut left out.
 	LeftOut []Unreadable
@@ -73,6 +75,9 @@ type Opened struct {
 	dicom      []taggedFile // with those that are passed over
 	skipped    []string     // by Layout.SkipDICOM
 	flags      []uint8      // of each image
+	// views has the View of each image, and studyNames the name of each study. Both are nil where images stand alone.
+	views      []View
+	studyNames []string
 	// tags holds the images' tags in order, if Kept.Key was known when they were read.
 	tags    [][16]byte
 	tagsKey []byte
@@ -91,11 +96,6 @@ type originals struct {
 	len   int // of files
 	with  func(file int, use func(image int, p codec.Image)) error
 	close func() error
-}
-
-// inMemory are originals that need not be decoded.
-func inMemory(n int, at func(i int) codec.Image) *originals {
-	return &originals{n, func(i int, use func(int, codec.Image)) error { use(i, at(i)); return nil }, func() error { return nil }}
 }
 
 // Open reads one split, decodes every image and transforms it. It refuses an image of
@@ -161,25 +161,38 @@ func (s Source) openArrays(split Split) (*Opened, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", s.Folder, err)
 	}
-	m, err := l.transformed(s.Transform, classes)
+	o, err := s.openLabelled(l, classes, split)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", s.Folder, err)
 	}
-	flags := make([]uint8, len(l.labels))
-	for i := range flags {
-		flags[i] = maskFlags(l.picture(i))
-	}
-	o := &Opened{Memory: m, flags: flags, again: func() (*originals, error) {
+	o.again = func() (*originals, error) {
 		l, err := s.readArrays(split)
 		if err != nil || l == nil {
 			return nil, errChanged
 		}
-		return inMemory(len(l.labels), l.picture), nil
-	}}
+		return l.originals(), nil
+	}
 	if s.Annotations != nil {
 		err = s.annotateArrays(o, l, split)
 	}
 	return o, err
+}
+
+// openLabelled transforms the pictures of an array, and finds their studies.
+func (s Source) openLabelled(l *labelled, classes []string, split Split) (*Opened, error) {
+	m, err := l.transformed(s.Transform, classes)
+	if err != nil {
+		return nil, err
+	}
+	o := &Opened{Memory: m, Names: l.volumeNames(split), flags: make([]uint8, m.Len())}
+	for i := range o.flags {
+		p := l.picture(i)
+		o.flags[i] = maskFlags(p)
+		if p.Volume != nil {
+			o.flags[i] |= flagVolume
+		}
+	}
+	return o, s.findStudies(o, l.planes())
 }
 
 func (s Source) list(split Split) (*layout.Listing, error) {
@@ -221,7 +234,7 @@ func (s Source) readArrays(split Split) (*labelled, error) {
 		if err != nil || pair == (arrayPair{}) {
 			return nil, err
 		}
-		return readArrayPair(in, pair)
+		return readArrayPair(in, pair, s.Layout.Slices)
 	case KindCIFAR:
 		files, labels, names := dir.cifarFiles(split)
 		if files == nil && split == Test {
@@ -282,6 +295,7 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 	o.Names = make([]string, 0, len(l.Images))
 	var unrotated []string
 	var packed []annotation.Packed
+	var planes []codec.Plane
 	partial := ""
 	for f, p := range eachImage(l, s.Read, func(f datadir.File) []decoded {
 		return s.annotate(annotations, path.Join(l.Root, f.Path), k.decode(l, f))
@@ -297,6 +311,7 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 			return nil, fmt.Errorf("%s: %w", s.Folder, err)
 		}
 		o.Names, o.flags = append(o.Names, f.Path), append(o.flags, p.Flags)
+		planes = append(planes, p.Entry.Plane)
 		if len(s.Layout.Attributes) > 0 {
 			o.Attributes = append(o.Attributes, f.Attributes)
 		}
@@ -328,6 +343,9 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 	if len(o.Names) == 0 {
 		return nil, problem.Damaged.Errorf("%s has no image that can be used: put image files into DIR/CLASS", s.Folder)
 	}
+	if err := s.findStudies(o, planes); err != nil {
+		return nil, err
+	}
 	o.again = func() (*originals, error) {
 		l, err := list()
 		if err != nil {
@@ -355,7 +373,7 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 func (s Source) selectDICOM(o *Opened, l *layout.Listing) {
 	files := dicomFiles(l)
 	o.doubts = append(o.doubts, aboutSkipped(files, s.Layout.SkipDICOM).Texts()...)
-	o.dicom, o.skipped = skipKinds(l, files, s.Layout.SkipDICOM)
+	o.dicom, o.skipped = skipKinds(l, files, s.Layout)
 	o.series = seriesOf(o.dicom)
 	o.passedOver = pickSlices(l, o.series, s.Layout.Slices)
 }
@@ -367,6 +385,7 @@ func (s Source) transformed(p codec.Image) (d decoded, err error) {
 	if d.Entry.Grid = p.Grid(); p.Orientation != 0 {
 		d.Flags |= flagUnrotated
 	}
+	d.Entry.Plane = p.Plane
 	if p.Uncorrected != nil {
 		d.Flags |= flagRare
 	}

@@ -57,6 +57,8 @@ type Found struct {
 	Repeated  int        `json:"repeated,omitempty"`
 	// Copy is the first pair that Repeated counts.
 	Copy *Conflict `json:"copy,omitempty"`
+	// AnswerFor is the Source.AnswerFor that suits the labels.
+	AnswerFor string `json:"answer_for,omitempty"`
 	// TestImages is the size of the held-out split, 0 if there is none.
 	TestImages int `json:"test_images"`
 	Shades
@@ -145,7 +147,7 @@ func (s *surveyor) add(name string, class int, p summary) {
 	switch {
 	case !again:
 		s.seen[p.Sum] = sighting{name, class, unit}
-	case first.class == class && first.unit == unit: // they are protected as one
+	case first.class == class && (first.unit == unit || first.name == name): // they are protected as one
 	case first.class == class:
 		if f.Repeated++; f.Copy == nil {
 			f.Copy = &Conflict{first.name, name}
@@ -186,6 +188,9 @@ type Known struct {
 	Kept Kept
 	// Labels, if they have columns, take the place of Table.Label.
 	Labels survey.Labels
+	// ForClassifier says that a linear classifier is all that will be trained. Volumes then get the slices that suit it,
+	// as far as Slices leaves them open.
+	ForClassifier bool
 	// Annotations are what need not be guessed of masks or boxes.
 	Annotations survey.Annotations
 }
@@ -230,10 +235,14 @@ func surveyAnyKind(dir string, known Known) (*Found, error) {
 		return surveyFolder(dir, known)
 	}
 	found, err := surveyArrays(kind, dir, known)
+	if known.ForClassifier && problem.Volumes.In(err) && known.Slices.Count == 0 {
+		known.Slices = inThreePlanes(known.Slices)
+		found, err = surveyArrays(kind, dir, known)
+	}
 	if err != nil {
 		return nil, err
 	}
-	if options := known.forFiles(found.Annotations != nil); options != nil {
+	if options := known.forFiles(found); options != nil {
 		var flags []string
 		for _, option := range options {
 			flags = append(flags, cmp.Or(map[string]string{"annotations": "the flags for masks and boxes"}[option], "--"+option))
@@ -248,11 +257,14 @@ func surveyAnyKind(dir string, known Known) (*Found, error) {
 }
 
 // forFiles returns the options that are given, of those that only image files take.
-func (k Known) forFiles(annotated bool) (options []string) {
+func (k Known) forFiles(found *Found) []string {
+	var options []string
+	annotated := found.Annotations != nil
+	flat := found.Slices.Count == 0
 	for option, given := range map[string]bool{
-		"test": k.Split.Test != nil, "test-table": k.Split.TestTables != nil, "ignore": k.Ignore != nil, "skip-dicom": k.SkipDICOM != nil,
+		"test": k.Split.Test != nil, "test-table": k.Split.TestTables != nil, "ignore": k.Ignore != nil, "skip-dicom": k.SkipDICOM != nil, "series": k.Series != nil,
 		"annotations": k.Annotations.Asked() && (!annotated || k.Annotations.Places != nil || k.Annotations.Columns != nil),
-		"slices":      k.Slices.Count != 0, "slice-middle": k.Slices.Middle != 0, "slice-plane": k.Slices.Plane != "",
+		"slices":      flat && k.Slices.Count != 0, "slice-middle": flat && k.Slices.Middle != 0, "slice-plane": flat && k.Slices.Plane != "",
 	} {
 		if given {
 			options = append(options, option)
@@ -345,6 +357,11 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 	s.found.Words = p.Layout.Table.File != "" || strings.Contains(path.Base(p.Layout.Paths), "CLASS")
 	s.found.Classes, s.found.Counts = l.Classes, make([]int, len(l.Classes))
 	series := s.found.selectDICOM(l)
+	if suited := s.found.classifierSlices(l, series); known.ForClassifier && suited != known.Slices {
+		known.Slices, known.ForClassifier = suited, false
+		return surveyFolder(dir, known)
+	}
+	s.found.AnswerFor = s.found.suitedAnswers(series)
 	if known.FindPeople {
 		units := undeclaredUnits(l, series)
 		signs := append(survey.People(p.Layout, dir, l, survey.Grouping{Units: units}), peopleInFiles(l, l.Images, units)...)
@@ -384,8 +401,8 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 	if err != nil {
 		return nil, err
 	}
-	if kinds := s.found.SkipDICOM; kinds != nil {
-		skipKinds(test, dicomFiles(test), kinds)
+	if s.found.SkipDICOM != nil || s.found.Series != nil {
+		skipKinds(test, dicomFiles(test), s.found.Layout)
 	}
 	s.found.TestImages = len(test.Images)
 	return s.done(), test.Close()
@@ -394,6 +411,12 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 // surveyArrays is the survey of the kinds whose files hold many images each.
 func surveyArrays(kind, dir string, known Known) (*Found, error) {
 	source, classes := Source{Kind: kind, Folder: dir}, known.Classes
+	if kind == KindNPZ && known.Slices.Count > 0 {
+		source.Layout.Slices = known.Slices
+		if known.ForClassifier {
+			source.Layout.Slices = inThreePlanes(known.Slices)
+		}
+	}
 	l, err := source.readArrays(Train)
 	if err != nil {
 		return nil, err
@@ -419,17 +442,24 @@ func surveyArrays(kind, dir string, known Known) (*Found, error) {
 	if s.found.Words = words; words && classes == nil && survey.ArePeople(names, survey.FewOfAPerson*len(names)) {
 		s.found.Questions = append(s.found.Questions, problem.NamedPeople.Errorf("the labels are called like persons, such as %q: the names of classes are published, and those of persons must not be. Label the images by what they show, or name each class that may be known with --class NAME", names[0]))
 	}
+	s.found.Slices = source.Layout.Slices
+	s.found.AnswerFor = s.found.suitedAnswers(nil)
+	volumes := l.volumeNames(Train)
 	for i, label := range l.labels {
-		s.add(fmt.Sprintf("image %d", i), int(label), summarize(l.picture(i)))
+		name := fmt.Sprintf("image %d", i)
+		if volumes != nil {
+			name = volumes[i]
+		}
+		s.add(name, int(label), summarize(l.picture(i)))
 	}
 	test, err := source.readArrays(Test)
 	if err != nil {
 		return nil, err
 	}
 	if test != nil {
-		s.found.TestImages = len(test.labels)
+		s.found.TestImages = len(test.labels) / max(test.perVolume, 1)
 	}
-	if kind == KindNPZ {
+	if kind == KindNPZ && volumes == nil {
 		err = s.found.surveyArrayAnnotations(l, known)
 	}
 	return s.done(), err

@@ -48,13 +48,13 @@ func (f *Found) units(images []Traits, g Grouping) (*Units, error) {
 		return g.Foresee(*s)
 	}
 	r := roster{n: len(images), names: make([]string, len(images)), source: s}
-	if f.Slices.Count > 0 || f.SkipDICOM != nil {
+	if f.Slices.Count > 0 || f.SkipDICOM != nil || f.Series != nil {
 		l, err := s.list(Train)
 		if err != nil {
 			return nil, err
 		}
 		defer l.Close()
-		files, skipped := skipKinds(l, dicomFiles(l), f.SkipDICOM)
+		files, skipped := skipKinds(l, dicomFiles(l), f.Layout)
 		r.series, r.leftOut = seriesOf(files), skipped
 	}
 	for i, image := range images {

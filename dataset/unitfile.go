@@ -249,9 +249,14 @@ func byName(t *table.Table, unit int, r roster, spec layout.Table) (claims iter.
 		c.image = layout.None
 		all, cells = append(all, c), append(cells, cell)
 	}
-	if spec.Folder > 0 {
+	if spec.NamesGroups() {
+		dir, err := layout.Open(r.source.Layout, r.source.Folder)
+		if err != nil {
+			return nil, errChanged.Error()
+		}
+		defer dir.Close()
 		var each []claim
-		layout.NewFolders(r.names, spec.Folder).Match(cells, func(row, image int) {
+		spec.Groups(dir, r.names).Match(cells, func(row, image int) {
 			all[row].image = image
 			each = append(each, all[row])
 		})

@@ -4,16 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
-	"strconv"
-	"unicode/utf8"
 
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/layout"
 	"github.com/dploda/dploda/internal/data/problem"
 	"github.com/dploda/dploda/internal/data/survey"
-	"github.com/dploda/dploda/internal/data/table"
 	"github.com/dploda/dploda/internal/format/terminal"
 )
 
@@ -43,20 +39,7 @@ func (t unitTag) proposal() string {
 
 func readTags(l *layout.Listing, files []string) []taggedFile {
 	all := make([]taggedFile, len(files))
-	for i, tags := range inOrder(len(files), func(i int) (tags codec.Tags) {
-		if info, err := fs.Stat(l.FS, files[i]); err != nil || !info.Mode().IsRegular() {
-			return tags
-		}
-		if f, err := l.Open(files[i]); err == nil {
-			defer f.Close()
-			tags, _ = codec.ReadTags(f) // decoding it will say what is wrong
-		}
-		if !utf8.ValidString(tags.Patient) { // of another character set: different bytes stay different
-			tags.Patient = strconv.QuoteToASCII(tags.Patient)
-		}
-		tags.Patient = table.Clean(tags.Patient)
-		return tags
-	}) {
+	for i, tags := range layout.ReadTags(l.Dir, files) {
 		all[i] = taggedFile{files[i], tags}
 	}
 	return all

@@ -103,7 +103,7 @@ func (t Transform) readArray(folder, file string) (_ *Memory, indices []string, 
 	}
 	var l *labelled
 	if err := in.array(strings.TrimSuffix(file, ".npy"), func(a *npy, most int64) (err error) {
-		l, err = a.images(most)
+		l, err = a.images(most, codec.Slices{})
 		return err
 	}); err != nil {
 		return nil, nil, err

@@ -35,6 +35,7 @@ func (f *draftFlags) register(cmd *cobra.Command) {
 	layoutFlags(flags, f.Known)
 	unitFlags(flags, &f.UnitFolder, &f.UnitTag, &f.UnitPattern, &f.UnitArray, &f.Units, &f.UnitColumn, &f.UnitFallback)
 	flags.StringVar(&f.Protects, "protect", "", "person declares that nobody has several images, or that the unit flags group them by person; image, that single images are all that is protected (data.protects; default: ask at a terminal, and else declare nothing)")
+	flags.StringVar(&f.AnswerFor, "answer-for", "", "what the direct classifier gives one answer for: image, volume, study, patient, folder, or a pattern such as UNIT_slice* (data.answer_for; default: what the labels are of)")
 	flags.Lookup("unit-column").Usage = "the column of --units, or else of --table, that names the units (data.unit_column)"
 	flags.StringVar(&f.CropMargins, "crop-margins", "", "percentages to cut off every image at its top, bottom, left or right, such as top=12,left=5 (data.transform.crop_margins)")
 	flags.StringVar(&f.Window, "window", "", "for images of more than 8 bits, the range of values from black to white, such as 0..4095 (data.transform.window)")

@@ -141,7 +141,7 @@ func layoutFlags(flags *pflag.FlagSet, y *inspect.Known) {
 		}
 		return nil
 	})
-	flags.StringVar(&y.Table.Image, "image", "", "the column of --table that names the images")
+	flags.StringVar(&y.Table.Image, "image", "", "the column of --table that names the images, their folders, or their AccessionNumber, PatientID or UID")
 	labelFlags(flags, &y.Labels)
 	annotationFlags(flags, &y.Annotations)
 	flags.StringVar(&y.Table.Sheet, "sheet", "", "the sheet to read, if --table is a workbook")
@@ -159,7 +159,8 @@ func layoutFlags(flags *pflag.FlagSet, y *inspect.Known) {
 	flags.BoolVar(&y.FollowLinks, "follow-links", false, "read what symbolic links out of the folder lead to (data.links)")
 	flags.IntVar(&y.Slices.Count, "slices", 0, "read this many evenly spaced slices of each volume, with the volume as the unit (data.slices.count)")
 	flags.IntVar(&y.Slices.Middle, "slice-middle", 0, "take the slices from this middle percentage of each volume (data.slices.middle; default 100)")
-	flags.StringVar(&y.Slices.Plane, "slice-plane", "", "cut NIfTI volumes in this plane: axial, coronal or sagittal (data.slices.plane; default axial)")
+	flags.StringVar(&y.Slices.Plane, "slice-plane", "", "cut NIfTI volumes and arrays in this plane: axial, coronal, sagittal, or all three (data.slices.plane; default axial, or all with --method direct)")
+	flags.StringArrayVar(&y.Series, "series", nil, "the `KIND` of DICOM series to read, by modality, plane and description, such as 'CT axial *soft*'; may be repeated (data.series)")
 	flags.StringSliceVar(&y.SkipDICOM, "skip-dicom", nil, "`TYPES` of DICOM files that are not read: secondary_capture, localizer, screen_save, segmentation, non_image, or none (data.skip_dicom; default: all but the type of the images)")
 	flags.StringArrayVar(&y.Classes, "class", nil, "the name of a class, in the order of the labels; may be repeated (data.class_names; default: all that are found)")
 }

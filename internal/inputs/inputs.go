@@ -97,8 +97,9 @@ func Source(d config.Data, folder string) dataset.Source {
 		Kind: d.Kind, Folder: folder, Images: d.Images, Labels: d.Labels, Classes: d.ClassNames, Annotations: annotations(d.Annotations),
 		Layout: layout.Layout{
 			Archives: d.Archives, Split: layout.Split(d.Split), Table: layout.Table(d.Table), Join: joins, Paths: d.Paths, Ignore: d.Ignore, FollowLinks: d.Links == config.LinksFollow,
-			Slices: codec.Slices(d.Slices), SkipDICOM: d.SkipDICOM, Manifest: ManifestFile(d, folder), Attributes: d.Attributes,
+			Slices: codec.Slices(d.Slices), SkipDICOM: d.SkipDICOM, Series: d.Series, Manifest: ManifestFile(d, folder), Attributes: d.Attributes,
 		},
+		AnswerFor: d.AnswerFor,
 		Cohort:    findPrivate(d.Cohort, d.Beside, folder),
 		Transform: Transform(d.Transform), LeaveOut: d.Unusable == config.FilesLeaveOut || d.Corrupt == config.FilesLeaveOut,
 	}

@@ -29,6 +29,8 @@ type renumbered struct {
 func (r *renumbered) Classes() []string { return r.classes }
 func (r *renumbered) Label(i int) int   { return r.to.Classes[r.Dataset.Label(i)] }
 
+func (r *renumbered) Views() func(image int) dataset.View { return dataset.ViewsOf(r.Dataset) }
+
 // AttributeRows leaves unknown the labels that the site lacks.
 func (r *renumbered) AttributeRows() func(image int) attributes.Row {
 	own := dataset.AttributesOf(r.Dataset)

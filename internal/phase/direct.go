@@ -6,6 +6,7 @@ import (
 	"os"
 	"runtime"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/internal/phase/section"
 	"github.com/dploda/dploda/internal/phase/task"
@@ -29,23 +30,30 @@ func (r *Run) ReportDirect(ctx context.Context, o *Outcome, c *section.Classifie
 	if o.Test == nil {
 		return s, nil
 	}
-	predicted, err := o.Predict(ctx, r.Opener, section.ClassifierFile)
+	tested, predicted, err := o.Predict(ctx, r.Opener, section.ClassifierFile)
 	if err == nil {
-		c.Test = section.NewScores(o.Test, predicted, r.Classes)
+		c.Test = section.NewScores(tested, predicted, r.Classes)
 	}
 	return s, err
 }
 
-// Predict classifies the test images by a file in share/.
-func (o *Outcome) Predict(ctx context.Context, opener task.Opener, file string) ([]int, error) {
+// Predict classifies the test images by a file in share/. It returns the classes, each of which may be for a whole
+// study, after a data set with one image for each.
+func (o *Outcome) Predict(ctx context.Context, opener task.Opener, file string) (dataset.Dataset, []int, error) {
 	path := o.Folder.Share(file)
 	content, err := os.ReadFile(path)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	trained, err := opener.Open(content, o.Device, runtime.NumCPU())
 	if err != nil {
-		return nil, fmt.Errorf("%s is damaged: %w", path, err)
+		return nil, nil, fmt.Errorf("%s is damaged: %w", path, err)
 	}
-	return trained.Predict(ctx, o.Test)
+	images := make([]uint32, o.Test.Len())
+	for i := range images {
+		images[i] = uint32(i)
+	}
+	studies := task.Studies(trained, o.Test, images)
+	answers, err := task.Ask(ctx, trained, o.Test, studies)
+	return dataset.FirstImages(o.Test, studies), task.Classes(answers), err
 }

@@ -40,9 +40,9 @@ func Levels(pixels []uint8) []float32 {
 	return values
 }
 
-// Subsample returns at most n of a unit's images, evenly spaced. The choice shifts with each step.
-func Subsample(images []uint32, n, step int) []uint32 {
-	some := make([]uint32, min(n, len(images)))
+// Subsample returns at most n of a unit's images or studies, evenly spaced. The choice shifts with each step.
+func Subsample[T any](images []T, n, step int) []T {
+	some := make([]T, min(n, len(images)))
 	for i := range some {
 		some[i] = images[(i*len(images)/len(some)+step)%len(images)]
 	}

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/phase/linearmodel"
 	"github.com/dploda/dploda/internal/system/disk"
@@ -32,7 +33,7 @@ func (f *File) adapt(ctx context.Context, c linearmodel.Classifier, folder, save
 		return fmt.Errorf("%s: %w", folder, err)
 	}
 	var inputs [][]float32
-	if err := c.EachInput(ctx, data, func(input []float32) { inputs = append(inputs, slices.Clone(input)) }); err != nil {
+	if err := c.EachInput(ctx, data, dataset.AllStudies(data), func(input []float32) { inputs = append(inputs, slices.Clone(input)) }); err != nil {
 		return err
 	}
 	if c.Adapt(inputs, rows); save == "" {

@@ -133,7 +133,7 @@ func (f *File) Run(ctx context.Context, o Options) (*Result, error) {
 	if data, r.Images, err = f.read(o.Images); err != nil {
 		return nil, err
 	}
-	return r, c.EachInput(ctx, data, func(input []float32) { r.Probabilities = append(r.Probabilities, c.Probabilities(input)) })
+	return r, c.EachInput(ctx, data, dataset.AllStudies(data), func(input []float32) { r.Probabilities = append(r.Probabilities, c.Probabilities(input)) })
 }
 
 func (f *File) read(path string) (dataset.Dataset, []string, error) {

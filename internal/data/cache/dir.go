@@ -19,7 +19,7 @@ import (
 
 // Magic begins a file of images or of their summaries. Its number changes with the format and with
 // every change of the pixels that decoders and transforms give, so that none from before count.
-const Magic = "dploda kept images 5\n"
+const Magic = "dploda kept images 6\n"
 
 const (
 	// MaxFiles is how many files a cache holds; the least recently used are evicted.

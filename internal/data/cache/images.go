@@ -20,6 +20,7 @@ type Entry struct {
 	ID    ID
 	Tag   [16]byte
 	Flags uint8
+	Plane codec.Plane
 	Grid  codec.Grid // of the image before its transform
 }
 
@@ -32,7 +33,7 @@ type Header struct {
 
 const (
 	headerSize = len(Magic) + 4*8 + sha256.Size
-	factsSize  = sha256.Size + 16 + 1 + 14
+	factsSize  = sha256.Size + 16 + 2 + 14
 	entrySize  = factsSize + sha256.Size // with a checksum of all that is said of the image
 )
 
@@ -50,7 +51,7 @@ func (h Header) bytes(n int) []byte {
 }
 
 func (e Entry) bytes() []byte {
-	b, _ := binary.Append(append(append(e.ID[:], e.Tag[:]...), e.Flags), binary.BigEndian, &e.Grid) // it has a fixed size
+	b, _ := binary.Append(append(append(e.ID[:], e.Tag[:]...), e.Flags, uint8(e.Plane)), binary.BigEndian, &e.Grid) // it has a fixed size
 	return b
 }
 
@@ -140,7 +141,8 @@ func (m *Images) Find(id ID) (e Entry, pix []uint8, offset int64, ok bool) {
 	}
 	stored := m.entries[int(i)*entrySize:][:entrySize]
 	e, pix, offset = Entry{ID: id, Tag: [16]byte(stored[sha256.Size:]), Flags: stored[sha256.Size+16]}, make([]uint8, m.imageSize()), m.offset(int(i), m.Len())
-	_, _ = binary.Decode(stored[sha256.Size+17:], binary.BigEndian, &e.Grid) // it is long enough
+	e.Plane = codec.Plane(stored[sha256.Size+17])
+	_, _ = binary.Decode(stored[sha256.Size+18:], binary.BigEndian, &e.Grid) // it is long enough
 	_, err := m.File.ReadAt(pix, offset)
 	return e, pix, offset, err == nil && ID(stored) == id && bytes.Equal(m.checksum(e, pix), stored[factsSize:])
 }

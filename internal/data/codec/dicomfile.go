@@ -19,6 +19,7 @@ const (
 	dicomImageType    = 0x0008_0008
 	dicomClassUID     = 0x0008_0016
 	dicomInstanceUID  = 0x0008_0018
+	dicomAccession    = 0x0008_0050
 	dicomModality     = 0x0008_0060
 	dicomDescription  = 0x0008_103e // of the series
 	dicomPatientID    = 0x0010_0020
@@ -63,7 +64,7 @@ const (
 
 // dicomKept are the tags that are kept beside those of the groups that describe pixels.
 var dicomKept = []uint32{
-	dicomImageType, dicomClassUID, dicomDescription,
+	dicomImageType, dicomClassUID, dicomAccession, dicomDescription,
 	dicomInstanceUID, dicomModality, dicomPatientID, dicomStudyUID, dicomSeriesUID, dicomNumber, dicomPosition, dicomOrientation, dicomSharedFacts, dicomFrameFacts,
 }
 

@@ -11,13 +11,26 @@ import (
 // Tags say whose a DICOM file is, and where it lies in its series. Texts are "" where it does not say.
 type Tags struct {
 	Patient, Study, Series, Instance string
-	Frames                           int // 0: it holds no image
-	Number                           int // InstanceNumber
+	Accession                        string // AccessionNumber
+	Modality, Description            string // of the series
+	Frames                           int    // 0: it holds no image
+	Number                           int    // InstanceNumber
 	// Normal is the normal vector of the image's plane, and Depth the image's position along it; zero if unknown.
 	Normal   [3]float64
 	Depth    float64
 	Kind     string // one of Kinds
 	BurnedIn bool   // BurnedInAnnotation
+}
+
+// Plane is the one that the image's own is nearest to.
+func (t Tags) Plane() Plane {
+	nearest := Axial
+	for _, p := range []Plane{Coronal, Sagittal} {
+		if math.Abs(t.Normal[p.normal()]) > math.Abs(t.Normal[nearest.normal()]) {
+			nearest = p
+		}
+	}
+	return nearest
 }
 
 // tagsHead is as much of a file as usually holds its Tags.
@@ -47,6 +60,9 @@ func ReadTags(file io.Reader) (Tags, error) {
 	}
 	text := func(tag uint32) string { return strings.Trim(string(f.facts[tag]), " \x00") }
 	t := Tags{Patient: text(dicomPatientID), Study: text(dicomStudyUID), Series: text(dicomSeriesUID), Instance: text(dicomInstanceUID)}
+	t.Accession = text(dicomAccession)
+	t.Modality = text(dicomModality)
+	t.Description = text(dicomDescription)
 	t.Kind, t.BurnedIn = f.kind(), f.burnedIn()
 	if (t.Kind == Acquired || t.Kind == SecondaryCapture) && f.unusualLocalizer() {
 		t.Kind = Localizer

@@ -32,6 +32,8 @@ type Image struct {
 	Uncorrected func() (Image, error)
 	// Partial says that the file holds further volumes, which are not read.
 	Partial bool
+	// Plane is the one in which the image was cut from a volume.
+	Plane Plane
 
 	turned int   // the EXIF orientation that has been applied
 	slices int   // of the volume that it is cut from

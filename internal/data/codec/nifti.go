@@ -5,13 +5,9 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
-	"fmt"
 	"io"
 	"math"
-	"slices"
 	"strings"
-
-	"github.com/dploda/dploda/internal/data/problem"
 )
 
 const (
@@ -30,99 +26,48 @@ func refuseNIfTI(content []byte, m *lease) (Image, error) {
 	return Image{}, needsSlices("is " + niftiName)
 }
 
-// readNIfTI keeps the declared slices of a file's first volume. However it is stored, they lie as
-// radiologists view them: the front or the top is up, and the patient's right or front is on the left.
-func readNIfTI(file *bufio.Reader, header []byte, s Slices, m *lease) (volume, error) {
-	h, voxels, err := openNIfTI(file, header)
+// readNIfTI keeps the declared slices of a file's first volume, and returns a stack for each plane.
+func readNIfTI(file *bufio.Reader, in Input, s Slices, m *lease) ([]volume, error) {
+	h, voxels, err := openNIfTI(file, in.Header)
 	if err != nil {
-		return volume{}, err
+		return nil, err
 	}
-	normal, known := map[string]int{"sagittal": 0, "coronal": 1, "axial": 2, "": 2}[s.Plane]
-	if !known {
-		return volume{}, fmt.Errorf("cannot be cut in the plane %q: data.slices.plane is axial, coronal or sagittal", s.Plane)
-	}
-	axes := h.axes()
-	if flat := slices.Index(h.dims[:], 1); flat >= 0 { // a single image has one plane
-		normal = slices.Index(axes[:], flat)
-	}
-	inPlane := slices.Delete([]int{0, 1, 2}, normal, normal+1)
-	across, down := inPlane[0], inPlane[1]
-	length := func(world int) int { return h.dims[axes[world]] }
-	stored := func(world, i int) int { // the index in the file of one that grows to the right, front or top
-		if h.directions[world][axes[world]] < 0 {
-			return length(world) - 1 - i
-		}
-		return i
-	}
-	var wanted []int
-	for _, i := range s.Of(length(normal)) {
-		wanted = append(wanted, stored(normal, i))
-	}
-	width, height, channels := length(across), length(down), make([][][]byte, 1, 3)
-	if h.rgb {
-		channels = channels[:3]
-	}
-	pixelBytes := len(channels) * len(wanted) * h.voxel.size
-	if width*height*pixelBytes > maxVolumeBytes {
-		return volume{}, problem.Volumes.Errorf("has more than %d MiB in its slices: lower data.slices.count", maxVolumeBytes>>20)
-	}
-	if err := m.reserve(width, height, pixelBytes+10*len(channels)); err != nil {
-		return volume{}, err
-	}
-	v, hash := volume{depth: length(normal)}, sha256.New()
-	for c := range channels {
-		if channels[c], err = h.cut(io.TeeReader(voxels, hash), axes[normal], wanted); err != nil {
-			return volume{}, err
-		}
-		next, err := voxels.Peek(1) // reading past the end makes gzip verify its checksum
-		if err != nil && (err != io.EOF || h.series && c < 2) {
-			return volume{}, damage(err)
-		}
-		if c == 0 { // ledgers know a volume by this hash
-			hash.Write(next)
-			hash.Sum(v.hash[:0])
-		}
-	}
-	v.slice = func(i int) (Image, error) {
-		p := h.image(len(channels), height, width, func(channel, pixel int) []byte {
-			plane := channels[channel][stored(normal, i)]
-			x, y := stored(across, width-1-pixel%width), stored(down, height-1-pixel/width)
-			if axes[across] < axes[down] {
-				return plane[(y*width+x)*h.voxel.size:]
-			}
-			return plane[(x*height+y)*h.voxel.size:]
-		})
-		for world, axis := range axes {
-			p.axes = 6*p.axes + uint8(2*axis+min(stored(world, 0), 1))
-		}
-		p.Partial = h.series && !h.rgb
-		if now := p; h.unoriented && v.depth == 1 && across == 0 { // ledgers know a single image by its pixels
-			p.Uncorrected = func() (Image, error) { return now.Upright(2), nil }
-		}
-		return p, nil
-	}
-	return v, nil
+	return h.read(voxels, s, m)
 }
 
-// cut streams the voxels, and returns those at the wanted indices of an axis in their stored order.
-func (h niftiHeader) cut(voxels io.Reader, axis int, wanted []int) ([][]byte, error) {
-	planes, row := make([][]byte, h.dims[axis]), make([]byte, h.dims[0]*h.voxel.size)
-	for _, i := range wanted {
-		planes[i] = []byte{}
+// read is readNIfTI after the header.
+func (h niftiHeader) read(voxels *bufio.Reader, s Slices, m *lease) ([]volume, error) {
+	cuts, err := h.cuts(s)
+	if err != nil {
+		return nil, err
 	}
-	for n := range h.dims[1] * h.dims[2] {
-		if _, err := io.ReadFull(voxels, row); err != nil {
+	channels := 1
+	if h.rgb {
+		channels = 3
+	}
+	if err := reserveCuts(cuts, channels, m); err != nil {
+		return nil, err
+	}
+	var sum [sha256.Size]byte
+	hash := sha256.New()
+	for channel := range channels {
+		if err := h.stream(io.TeeReader(voxels, hash), cuts); err != nil {
+			return nil, err
+		}
+		next, err := voxels.Peek(1) // reading past the end makes gzip verify its checksum
+		if err != nil && (err != io.EOF || h.series && channel < 2) {
 			return nil, damage(err)
 		}
-		if axis == 0 {
-			for _, i := range wanted {
-				planes[i] = append(planes[i], row[i*h.voxel.size:][:h.voxel.size]...)
-			}
-		} else if i := [3]int{1: n % h.dims[1], 2: n / h.dims[1]}[axis]; planes[i] != nil {
-			planes[i] = append(planes[i], row...)
+		if channel == 0 { // ledgers know a volume by this hash
+			hash.Write(next)
+			hash.Sum(sum[:0])
 		}
 	}
-	return planes, nil
+	var stacks []volume
+	for _, c := range cuts {
+		stacks = append(stacks, volume{depth: c.length(c.plane.normal()), hash: sum, slice: c.slice})
+	}
+	return stacks, nil
 }
 
 func (h niftiHeader) image(channels, height, width int, voxel func(channel, pixel int) []byte) Image {

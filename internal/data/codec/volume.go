@@ -2,6 +2,7 @@ package codec
 
 import (
 	"bufio"
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"io"
@@ -12,9 +13,40 @@ import (
 // Slices select the images of a NIfTI file, a multi-frame DICOM file or a TIFF stack. The slices of
 // one file always belong to one unit.
 type Slices struct {
-	Count  int    `json:"count"`            // evenly spaced; a volume with fewer gives all of its own
+	Count  int    `json:"count"`            // evenly spaced in each plane; a volume with fewer gives all of its own
 	Middle int    `json:"middle,omitempty"` // the percentage of the depth that they span; 0 means 100
-	Plane  string `json:"plane,omitempty"`  // of NIfTI volumes: axial (or ""), coronal or sagittal
+	Plane  string `json:"plane,omitempty"`  // of NIfTI volumes: axial (or ""), coronal, sagittal or AllPlanes
+}
+
+// A Plane is the direction in which a slice is cut. An image that does not say counts as axial.
+type Plane uint8
+
+// The planes, in the order in which their slices are read.
+const (
+	Axial Plane = iota
+	Coronal
+	Sagittal
+
+	PlaneCount = 3
+)
+
+// AllPlanes is the Slices.Plane that cuts a volume in all three.
+const AllPlanes = "all"
+
+func (p Plane) String() string { return [PlaneCount]string{"axial", "coronal", "sagittal"}[p] }
+
+// normal is the axis that crosses the plane: 0 points to the right, 1 to the front and 2 to the top.
+func (p Plane) normal() int { return int(Sagittal - p) }
+
+// Planes returns those that are cut. It returns none for an unknown name.
+func (s Slices) Planes() []Plane {
+	var planes []Plane
+	for p := range Plane(PlaneCount) {
+		if s.Plane == AllPlanes || cmp.Or(s.Plane, Axial.String()) == p.String() {
+			planes = append(planes, p)
+		}
+	}
+	return planes
 }
 
 // Of are the indices of the slices in a volume of some depth: the centres of Count equal parts.
@@ -51,53 +83,64 @@ func UseSlices[T any](in Input, s Slices, use func(Image) (T, error)) ([]T, erro
 	}
 	m := lease{volume: true}
 	defer m.release()
-	v, err := openVolume(bufio.NewReader(in.File), in.Header, s, &m)
+	stacks, err := openStacks(in, s, &m)
 	if err != nil {
 		return nil, err
 	}
+	return useStacks(stacks, s, use)
+}
+
+func useStacks[T any](stacks []volume, s Slices, use func(Image) (T, error)) ([]T, error) {
 	var all []T
-	for _, i := range s.Of(v.depth) {
-		p, err := v.slice(i)
-		if err != nil {
-			return nil, err
+	for _, v := range stacks {
+		for _, i := range s.Of(v.depth) {
+			p, err := v.slice(i)
+			if err != nil {
+				return nil, err
+			}
+			p.slices = v.depth
+			if all == nil && v.depth > 1 {
+				p.Volume = new(v.hash) // a copy, which keeps no voxels alive
+			}
+			one, err := use(p)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, one)
 		}
-		if p.slices = v.depth; all == nil && v.depth > 1 {
-			p.Volume = &v.hash
-		}
-		one, err := use(p)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, one)
 	}
 	return all, nil
 }
 
-func openVolume(file *bufio.Reader, header []byte, s Slices, m *lease) (volume, error) {
-	if header != nil {
-		return readNIfTI(file, header, s, m)
+// openStacks returns a file's volume as it is cut in each plane. Only NIfTI files can be cut in another plane than their own.
+func openStacks(in Input, s Slices, m *lease) ([]volume, error) {
+	file := bufio.NewReader(in.File)
+	if in.Header != nil {
+		return readNIfTI(file, in, s, m)
 	}
 	head, err := file.Peek(formatHead)
 	if err != nil && err != io.EOF {
-		return volume{}, fmt.Errorf("cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot be read: %w", err)
 	}
 	f := formatOf(head)
 	switch {
 	case f == nil:
-		return volume{}, errNoImage
+		return nil, errNoImage
 	case f.Name == niftiName:
-		return readNIfTI(file, nil, s, m)
+		return readNIfTI(file, in, s, m)
 	}
 	content, err := readFile(file, m)
-	switch {
-	case err != nil:
-		return volume{}, err
-	case f.Name == dicomName:
-		return dicomVolume(content, m)
-	case f.Name == tiffName:
-		return tiffVolume(content, m)
+	if err != nil {
+		return nil, err
 	}
-	return volume{depth: 1, slice: func(int) (Image, error) { return f.decode(content, m) }}, nil
+	v := volume{depth: 1, slice: func(int) (Image, error) { return f.decode(content, m) }}
+	switch f.Name {
+	case dicomName:
+		v, err = dicomVolume(content, m)
+	case tiffName:
+		v, err = tiffVolume(content, m)
+	}
+	return []volume{v}, err
 }
 
 func mayBeVolume(head []byte) bool {

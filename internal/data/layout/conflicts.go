@@ -39,10 +39,19 @@ func Check(y Layout, dir string, part Part, names []string, checks Checks) error
 	if c.pattern, err = ParsePaths(cmp.Or(y.Paths, "CLASS/*"), l.Classes); err != nil {
 		return err
 	}
-	if y.Table.Folder > 0 {
-		return cmp.Or(c.places(), c.sharedFolders(), c.links(), c.members(), c.unmountedArchives())
+	if y.Table.NamesGroups() {
+		return firstFailure(c.places, c.sharedGroups, c.links, c.members, c.unmountedArchives)
 	}
-	return cmp.Or(c.places(), c.sharedRows(), c.foreignRows(), c.links(), c.members(), c.renamed(), c.unmountedArchives())
+	return firstFailure(c.places, c.sharedRows, c.foreignRows, c.links, c.members, c.renamed, c.unmountedArchives)
+}
+
+func firstFailure(checks ...func() error) error {
+	for _, check := range checks {
+		if err := check(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Checks are what Check must know beyond the layout.

@@ -18,31 +18,39 @@ func Above(file string, levels int) string {
 	return file
 }
 
-// Folders finds the folders of one level that the rows of a table name, by any end of their paths.
-// Which rows an image takes depends on its own path alone.
-type Folders struct {
-	Images map[string][]int // within each folder
-	byTail map[string][]string
+// Groups finds the images that the rows of a table name together: a folder by any end of its path, or DICOM files by a tag.
+// Which rows an image takes depends on its own path or tags alone.
+type Groups struct {
+	Images map[string][]int // of each group, by its path
+	byName map[string][]string
 }
 
-// NewFolders indexes the folders so many levels above the images.
-func NewFolders(images []string, level int) Folders {
-	f := Folders{map[string][]int{}, map[string][]string{}}
+// GroupByFolder indexes the folders so many levels above the images.
+func GroupByFolder(images []string, level int) Groups {
+	g := Groups{map[string][]int{}, map[string][]string{}}
 	for i, at := range images {
 		folder := Above(at, level)
 		if folder == "." {
 			continue
 		}
-		if f.Images[folder] = append(f.Images[folder], i); len(f.Images[folder]) == 1 {
-			for tail := range tailsOf(folder) {
-				f.byTail[folderName(tail)] = append(f.byTail[folderName(tail)], folder)
-			}
-			if name := path.Base(folder); prefixedNumber.MatchString(name) {
-				f.byTail[folderName(name[1:])] = append(f.byTail[folderName(name[1:])], folder)
-			}
+		g.Images[folder] = append(g.Images[folder], i)
+		if len(g.Images[folder]) > 1 {
+			continue
+		}
+		for tail := range tailsOf(folder) {
+			g.add(tail, folder)
+		}
+		if name := path.Base(folder); prefixedNumber.MatchString(name) {
+			g.add(name[1:], folder)
 		}
 	}
-	return f
+	return g
+}
+
+// add lets a cell name a group.
+func (g Groups) add(cell, group string) {
+	name := folderName(cell)
+	g.byName[name] = append(g.byName[name], group)
 }
 
 // prefixedNumber is a folder that tables name without its letter, as MIMIC-CXR's do s50414267.
@@ -53,22 +61,22 @@ func folderName(text string) string {
 	return table.WithoutZeros(folded(table.ClassName(spellings(text)[0])))
 }
 
-// Find returns the folders that a cell names.
-func (f Folders) Find(cell string) []string { return f.byTail[folderName(cell)] }
+// Find returns the groups that a cell names.
+func (g Groups) Find(cell string) []string { return g.byName[folderName(cell)] }
 
-// Match calls take for each row with each image in its folders.
-func (f Folders) Match(cells []string, take func(row, image int)) {
+// Match calls take for each row with each image in its groups.
+func (g Groups) Match(cells []string, take func(row, image int)) {
 	for row, cell := range cells {
-		for _, folder := range f.Find(cell) {
-			for _, image := range f.Images[folder] {
+		for _, group := range g.Find(cell) {
+			for _, image := range g.Images[group] {
 				take(row, image)
 			}
 		}
 	}
 }
 
-// sharedFolders finds a row that names two folders, which may be two people's.
-func (c checker) sharedFolders() error {
+// sharedGroups finds a row that names two groups, which may be two people's.
+func (c checker) sharedGroups() error {
 	if _, packed := c.dir.FS.(archive.FS); packed && c.Archives != archive.Folders && !c.Resolving {
 		return errors.New("without a manifest, the folders that the rows name depend on where the paths in the archives begin: " + declareArchives)
 	}
@@ -80,9 +88,13 @@ func (c checker) sharedFolders() error {
 				images = append(images, f.Path)
 			}
 		}
-		folders := NewFolders(images, c.Table.Folder)
+		groups := c.Table.Groups(c.dir, images)
 		for _, cell := range t.cells {
-			if found := folders.Find(cell); len(found) > 1 {
+			found := groups.Find(cell)
+			switch {
+			case len(found) > 1 && c.Table.Tag != "":
+				return fmt.Errorf("one row of %s matches both %s and %s, which differ in their PatientID or in the spelling of their %s: correct the files, or join the rows on another column", t.file, found[0], found[1], c.Table.Tag)
+			case len(found) > 1:
 				return fmt.Errorf("one row of %s matches both %s and %s: name the folders there by their paths, or name what is not needed in data.ignore", t.file, found[0], found[1])
 			}
 		}

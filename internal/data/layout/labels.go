@@ -221,12 +221,12 @@ func inTrainFolder(at string) bool {
 	return slices.ContainsFunc(folders, TrainFolder.MatchString) && !slices.ContainsFunc(folders, IsHeldOut)
 }
 
-// match is Matcher.Match, also for rows that name folders.
+// match is Matcher.Match, also for rows that name groups.
 func (r *labelReader) match(cells []string, rule string, take func(row int, images []int, stray bool)) (blockers []string) {
-	if r.spec.Folder == 0 {
+	if !r.spec.NamesGroups() {
 		return r.matcher.Match(cells, rule, take)
 	}
-	NewFolders(r.matcher.images, r.spec.Folder).Match(cells, func(row, image int) { take(row, []int{image}, false) })
+	r.spec.Groups(r.Dir, r.matcher.images).Match(cells, func(row, image int) { take(row, []int{image}, false) })
 	return nil
 }
 

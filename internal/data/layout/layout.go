@@ -39,6 +39,9 @@ type Layout struct {
 	// SkipDICOM are the kinds of DICOM files that are not read, each by its own tags: secondary_capture,
 	// localizer, screen_save, segmentation or non_image. With none, a survey proposes none.
 	SkipDICOM []string `json:"skip_dicom,omitempty"`
+	// Series are patterns for the kinds of DICOM series that are read, each file by its own tags. A kind is a modality, a
+	// plane and a description, as in "CT axial Head 5.0", and * stands for anything. Without patterns, all are read.
+	Series []string `json:"series,omitempty"`
 	// Manifest is a file that dataset.Source.Manifest made of the other fields. It alone then says which
 	// files are read, and with which class and split, and the units that a table gives.
 	Manifest string `json:"manifest,omitempty"`
@@ -66,6 +69,8 @@ type Table struct {
 	// Folder, in the place of Match, makes each row name a folder: 1 stands for those that the images lie in,
 	// 2 for the ones above these, and so on.
 	Folder int `json:"folder,omitempty"`
+	// Tag, in the place of Match and Folder, makes each row name the DICOM files with a value of this tag: one of RowTags.
+	Tag string `json:"tag,omitempty"`
 	// Version 2, which a survey proposes, reads a workbook's numbers unrounded, and labels as docs/labels.md says.
 	// Without it, numbers count as they are displayed, and each cell as it is spelt.
 	Version int `json:"version,omitempty"`
@@ -114,6 +119,9 @@ func (y Layout) Lines() (all []string) {
 	if y.Table.Folder > 0 {
 		say("a row for each folder of images")
 	}
+	if y.Table.Tag != "" {
+		say("a row for each %s of the DICOM files", y.Table.Tag)
+	}
 	s := y.Split
 	if s.Train != "" && s.Train != "." {
 		say("training images in %q", s.Train)
@@ -128,7 +136,14 @@ func (y Layout) Lines() (all []string) {
 		say("held-out images marked %s in the column %q", Joined(Quoted(s.TestValues)), s.TestColumn)
 	}
 	if y.Slices.Count > 0 {
-		say("up to %d slices of each volume, which stay in one unit", y.Slices.Count)
+		planes := ""
+		if y.Slices.Plane == codec.AllPlanes {
+			planes = " in each plane"
+		}
+		say("up to %d slices%s of each volume, which stay in one unit", y.Slices.Count, planes)
+	}
+	if len(y.Series) > 0 {
+		say("DICOM series like %s", Joined(Quoted(y.Series)))
 	}
 	if len(y.Ignore) > 0 {
 		say("without %s", Joined(Quoted(y.Ignore)))

@@ -153,6 +153,7 @@ var (
 	Channels      = kind("there are files with channels that are not RGB: save one channel, or convert them to RGB")
 	SkippedDICOM  = kind("DICOM files such as scouts, dose pages and reports are not trained on", "skip_dicom")
 	MixedDICOM    = kind("the files are of several kinds, such as DICOM scouts or dose pages: say which are skipped", "skip_dicom")
+	MixedSeries   = kind("the DICOM series are of several kinds, by modality, plane or description: say which are read", "series")
 	BurnedIn      = kind("DICOM files declare burned-in text, whose strokes a run would spread over the images: cut it off, and see on the contact sheet whether all is gone", "crop_margins")
 	Deep          = kind("images with more than 8 bits a channel need a window", "window")
 	MaybeCT       = kind("a few units would decide whether the images are CT: declare a window, such as -160..240 for soft tissue", "window")

@@ -8,9 +8,8 @@ import (
 	"github.com/dploda/dploda/internal/data/layout"
 )
 
-// findFolderRows handles a table whose rows name folders instead of images. If one column names folders that hold most
-// of the images, it becomes the table's image column.
-func (s tableSurvey) findFolderRows(f *tableFacts, m *layout.Matcher) {
+// findGroupRows handles a table whose rows name folders or the values of a DICOM tag, instead of images.
+func (s tableSurvey) findGroupRows(f *tableFacts, m *layout.Matcher) {
 	if f.image >= 0 {
 		named := 0
 		for _, cell := range cellsOf(f.source, f.image) {
@@ -22,9 +21,17 @@ func (s tableSurvey) findFolderRows(f *tableFacts, m *layout.Matcher) {
 			return
 		}
 	}
-	images, most := m.Images(), 1
+	s.findFolderRows(f, m.Images())
+	if f.spec.Folder == 0 {
+		s.findTagRows(f, m.Images())
+	}
+}
+
+// findFolderRows makes a column the table's image column if it names folders that hold most of the images.
+func (s tableSurvey) findFolderRows(f *tableFacts, images []string) {
+	most := 1
 	for level := 1; ; level++ {
-		folders := layout.NewFolders(images, level)
+		folders := layout.GroupByFolder(images, level)
 		if len(folders.Images) < 2 {
 			return
 		}
@@ -47,7 +54,8 @@ func (s tableSurvey) findFolderRows(f *tableFacts, m *layout.Matcher) {
 }
 
 // namedFolders returns the names of the folders that the cells name, and the number of images in them.
-func namedFolders(folders layout.Folders, cells []string) (names []string, images int) {
+func namedFolders(folders layout.Groups, cells []string) ([]string, int) {
+	images := 0
 	seen, distinct := map[string]bool{}, map[string]string{}
 	for _, cell := range cells {
 		for _, folder := range folders.Find(cell) {

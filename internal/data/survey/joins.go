@@ -17,8 +17,8 @@ import (
 // givenTable is one of several tables that the owner has named.
 type givenTable struct {
 	spec layout.Table
-	// named is the number of images that the table's rows name. If the rows name folders it is minus their level, and
-	// if they name neither it is noImages.
+	// named is the number of images that the table's rows name. If the rows name folders it is minus their level, if
+	// they name values of a tag it is -1, and if they name none of these it is noImages.
 	named   int
 	image   int  // the column that names the images
 	counted bool // that column numbers the rows
@@ -115,7 +115,11 @@ func (s tableSurvey) readGiven(file string, m *layout.Matcher) (givenTable, erro
 	if g.spec, g.image, g.named = f.spec, f.image, -f.spec.Folder; f.spec.Match == layout.ByNumber {
 		m = m.ByNumber()
 	}
-	if g.spec.Image = image; f.spec.Folder == 0 {
+	g.spec.Image = image
+	if f.spec.Tag != "" {
+		g.named = -1
+	}
+	if !f.spec.NamesGroups() {
 		named := map[int]bool{}
 		g.counted = image == "" && !f.spec.NoHeader && table.Counter.MatchString(f.source.Columns[f.image])
 		for _, cell := range cellsOf(f.source, f.image) {

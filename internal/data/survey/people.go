@@ -107,7 +107,7 @@ func (g Grouping) peopleInTables(y layout.Layout, dir string, l *layout.Listing)
 			if !isUnitColumn(name) || name == spec.Label || told[name] {
 				continue
 			}
-			values := valuesOfImages(rows, spec, column, paths)
+			values := valuesOfImages(t, rows, spec, column, paths)
 			if g.BothSplits && values != nil {
 				for i, value := range earlier[name] {
 					values[i] = cmp.Or(value, values[i])
@@ -168,7 +168,7 @@ func (g Grouping) unreadPeople(t datadir.Dir, file string, rows *table.Table, er
 }
 
 // valuesOfImages is each image's value in a column, or "".
-func valuesOfImages(rows *table.Table, spec layout.Table, column int, paths []string) []string {
+func valuesOfImages(t datadir.Dir, rows *table.Table, spec layout.Table, column int, paths []string) []string {
 	m, image := layout.NewMatcher(paths, nil), rows.Column(spec.Image)
 	if spec.Image == "" {
 		image, _ = layout.ImageColumn(rows, m, column)
@@ -182,8 +182,8 @@ func valuesOfImages(rows *table.Table, spec layout.Table, column int, paths []st
 			values[image] = table.ClassName(cells[row])
 		}
 	}
-	if spec.Folder > 0 {
-		layout.NewFolders(paths, spec.Folder).Match(cellsOf(rows, image), take)
+	if spec.NamesGroups() {
+		spec.Groups(t, paths).Match(cellsOf(rows, image), take)
 	} else {
 		m.Match(cellsOf(rows, image), spec.Match, func(row int, images []int, _ bool) { take(row, images[0]) })
 	}

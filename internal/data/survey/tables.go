@@ -88,7 +88,7 @@ func proposeTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 	if others := slices.DeleteFunc(slices.Clone(sensible), func(one *Proposal) bool { return isTestTable(one.Layout.Table.File) }); len(others) > 0 {
 		sensible = others
 	}
-	if ofImages := slices.DeleteFunc(slices.Clone(sensible), func(one *Proposal) bool { return one.Layout.Table.Folder > 0 }); len(ofImages) > 0 {
+	if ofImages := slices.DeleteFunc(slices.Clone(sensible), func(one *Proposal) bool { return one.Layout.Table.NamesGroups() }); len(ofImages) > 0 {
 		sensible = ofImages
 	}
 	switch len(sensible) {
@@ -272,7 +272,8 @@ func (s tableSurvey) readSheet(spec layout.Table, m *layout.Matcher) (*tableFact
 			f.image, f.rival, f.spec.Match, m = i, -1, layout.ByNumber, m.ByNumber()
 		}
 	}
-	if s.findFolderRows(f, m); f.image < 0 {
+	s.findGroupRows(f, m)
+	if f.image < 0 {
 		return f, nil
 	}
 	// The first line is data if it names an image. That image may be missing, so an image's ending counts too.
@@ -296,11 +297,11 @@ func (s tableSurvey) findTestTables(p *Proposal) {
 		m = m.ByNumber()
 	}
 	find := m.Find
-	if level := p.Layout.Table.Folder; level > 0 {
-		folders := layout.NewFolders(layout.Paths(s.images), level)
+	if p.Layout.Table.NamesGroups() {
+		groups := p.Layout.Table.Groups(s.Dir, layout.Paths(s.images))
 		find = func(cell string) int {
-			if found := folders.Find(cell); found != nil {
-				return folders.Images[found[0]][0]
+			if found := groups.Find(cell); found != nil {
+				return groups.Images[found[0]][0]
 			}
 			return layout.None
 		}
@@ -361,7 +362,7 @@ func (s tableSurvey) askAboutFolders(p *Proposal) {
 func (s tableSurvey) bestListing(y layout.Layout, classes []string) (best *layout.Listing, match string, _ error) {
 	most := -1
 	rules := []string{layout.ByPath, layout.ByName}
-	if rule := y.Table.Match; rule != "" || y.Table.Folder > 0 {
+	if rule := y.Table.Match; rule != "" || y.Table.NamesGroups() {
 		rules = []string{rule}
 	}
 	for _, y.Table.Match = range rules {

@@ -50,7 +50,7 @@ func Quote(path string) string {
 }
 
 // plurals holds the plurals that take more than an s.
-var plurals = map[string]string{"class": "classes", "copy": "copies", "entry": "entries"}
+var plurals = map[string]string{"class": "classes", "copy": "copies", "entry": "entries", "study": "studies"}
 
 // Count is "1 run" or "2 runs", "1 entry" or "2 entries".
 func Count(n int, what string) string {

@@ -18,8 +18,10 @@ func (r *RunSpec) checkAttributes(c *checker) {
 	if len(r.Data.Attributes) == 0 {
 		return
 	}
-	const one = "takes one label for each image: remove it, or data.attributes"
-	c.require("direct", r.Direct == nil, one)
+	if r.Direct != nil {
+		c.require("direct", r.Direct.IsLinear(), "takes one label for each image, unless its kind is linear: set that kind with an encoder, or remove data.attributes")
+		return
+	}
 	c.require("data.attributes", r.Mixture != nil && r.Mixture.Format >= TokenFormat && r.Guide != nil,
 		"needs a mixture and a guide of format 5 or later, since no other method draws several labels: 'dploda init' writes them, for a base that draws pixels and without --method")
 }

@@ -68,6 +68,13 @@ type Data struct {
 	Slices Slices `yaml:"slices,omitempty"`
 	// SkipDICOM lists the kinds of DICOM files that are not read. Each file's own tags give its kind.
 	SkipDICOM []string `yaml:"skip_dicom,omitempty"`
+	// Series lists the kinds of DICOM series that are read, with * as a wildcard. A kind is a file's modality, plane and
+	// description, as in "CT axial Head 5.0". Without it, all are read. The list is published.
+	Series []string `yaml:"series,omitempty"`
+	// AnswerFor says which images get one answer of the direct classifier: those of a volume, of a DICOM study, of a
+	// patient by PatientID, of a folder, or those whose paths agree in a pattern such as UNIT_slice*. Without it, each image
+	// gets its own.
+	AnswerFor string `yaml:"answer_for,omitempty"`
 	// Manifest names the private file in which init has resolved the keys above and the table of units: each image's exact
 	// path, class, unit and split. A run reads these lines alone, and refuses them if they are out of date.
 	Manifest string `yaml:"manifest,omitempty"`
@@ -155,6 +162,9 @@ type Table struct {
 	// Folder says that each row names a folder, and labels all images in it: 1 means an image's own folder, 2 the one
 	// above it, and so on.
 	Folder int `yaml:"folder,omitempty"`
+	// Tag says that each row names a value of this DICOM tag, and labels all files that have it: AccessionNumber,
+	// PatientID, StudyInstanceUID or SeriesInstanceUID. With the last, series without a row are not read.
+	Tag string `yaml:"tag,omitempty"`
 	// Version says how cells are read. 2, which init writes, has all that docs/labels.md describes. Without it,
 	// fewer spellings are understood.
 	Version int `yaml:"version,omitempty"`
@@ -413,7 +423,7 @@ func (d *Data) checkLayout(c *checker) {
 	for _, kind := range d.SkipDICOM {
 		c.oneOf("data.skip_dicom", kind, "secondary_capture", "localizer", "screen_save", "segmentation", "non_image", "none")
 	}
-	d.Slices.check(c, files)
+	d.checkStudies(c)
 	c.require("data.table", files || !table, "is for kind folder, not %s", d.Kind)
 	c.require("data.cohort", d.Cohort == "" || strings.HasSuffix(d.Cohort, ManifestEnding) && !d.Drawn(),
 		"is for images in files, and must end with %s", ManifestEnding)

@@ -13,6 +13,8 @@ type Reading struct {
 	Transform  Transform          `yaml:"transform,omitempty"`
 	Slices     Slices             `yaml:"slices,omitempty"`
 	SkipDICOM  []string           `yaml:"skip_dicom,omitempty"`
+	Series     []string           `yaml:"series,omitempty"`
+	AnswerFor  string             `yaml:"answer_for,omitempty"`
 	Attributes attributes.Columns `yaml:"attributes,omitempty"`
 }
 
@@ -22,6 +24,8 @@ func (d Data) Reading() Reading {
 		Transform:  d.Transform,
 		Slices:     d.Slices,
 		SkipDICOM:  d.SkipDICOM,
+		Series:     d.Series,
+		AnswerFor:  d.AnswerFor,
 		Attributes: d.Attributes,
 	}
 }
@@ -33,6 +37,8 @@ func (r Reading) Data() Data {
 		Transform:  r.Transform,
 		Slices:     r.Slices,
 		SkipDICOM:  r.SkipDICOM,
+		Series:     r.Series,
+		AnswerFor:  r.AnswerFor,
 		Attributes: r.Attributes,
 	}
 }

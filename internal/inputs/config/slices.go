@@ -1,26 +1,53 @@
 package config
 
-// Slices declares which slices of each volume are read: of NIfTI files, DICOM series, multi-frame DICOM files and TIFF stacks.
+import (
+	"slices"
+	"strings"
+)
+
+// Slices declares which slices of each volume are read: of NIfTI files, DICOM series, multi-frame DICOM files, TIFF stacks and arrays.
 type Slices struct {
 	// Count is the number of evenly spaced slices to read of each volume. Each volume is then a
 	// unit, unless other units are declared.
 	Count int `yaml:"count,omitempty"`
 	// Middle limits the slices to the middle of each volume, in percent of its depth. The default is 100.
 	Middle int `yaml:"middle,omitempty"`
-	// Plane is the plane in which NIfTI volumes are cut: axial, which is the default, coronal or sagittal.
+	// Plane is the plane in which NIfTI volumes and arrays are cut: axial, which is the default, coronal or sagittal. With all,
+	// Count slices are read in each of the three, and the direct classifier tells the planes apart.
 	Plane string `yaml:"plane,omitempty"`
 }
 
 const maxSlices = 10_000
 
-func (s Slices) check(c *checker, files bool) {
+// AllPlanes is the Slices.Plane that cuts a volume in three planes.
+const AllPlanes = "all"
+
+// checkStudies checks how volumes are read, and which images get one answer.
+func (d *Data) checkStudies(c *checker) {
+	files := d.Kind == KindFolder
+	d.Slices.check(c, files || d.Kind == KindNPZ)
+	c.require("data.slices", files || d.Slices.Count == 0 || d.Annotations == nil, "cannot be given beside data.annotations for kind npz: save the volumes and their masks as NIfTI files")
+	c.require("data.slices.plane", d.Slices.Plane != AllPlanes || d.Annotations == nil, "must be one plane beside data.annotations")
+	c.require("data.series", files || len(d.Series) == 0, "is for kind folder, not %s", d.Kind)
+	c.require("data.series", !slices.Contains(d.Series, ""), "holds an empty pattern")
+	if d.Table.Tag != "" {
+		c.oneOf("data.table.tag", d.Table.Tag, "AccessionNumber", "PatientID", "StudyInstanceUID", "SeriesInstanceUID")
+		c.require("data.table.tag", d.Table.Folder == 0 && d.Table.Match == "", "takes the place of data.table.folder and data.table.match: give one of them")
+	}
+	c.require("data.answer_for", files || d.AnswerFor == "" || d.AnswerFor == "volume" && d.Slices.Count > 0, "is for kind folder or, as volume, for arrays with data.slices")
+	if d.AnswerFor != "" && !strings.Contains(d.AnswerFor, "UNIT") {
+		c.oneOf("data.answer_for", d.AnswerFor, "volume", "study", "patient", "folder", "a pattern such as UNIT_slice*")
+	}
+}
+
+func (s Slices) check(c *checker, volumes bool) {
 	if s == (Slices{}) {
 		return
 	}
-	c.require("data.slices", files, "is for kind folder")
+	c.require("data.slices", volumes, "is for the kinds folder and npz")
 	c.within("data.slices.count", s.Count, 1, maxSlices)
 	c.within("data.slices.middle", s.Middle, 0, 100)
 	if s.Plane != "" {
-		c.oneOf("data.slices.plane", s.Plane, "axial", "coronal", "sagittal")
+		c.oneOf("data.slices.plane", s.Plane, "axial", "coronal", "sagittal", AllPlanes)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/data/attributes"
@@ -33,6 +34,9 @@ var Method = phase.Method{
 	Variants: []phase.Method{{
 		Audit:  audited(2, attributes.Schema{{Values: []string{"a", "b", "c"}}, {Values: []string{"0", "1"}}}),
 		Attack: phase.Attack{Name: "linear classifier of several labels", Design: phase.OneByOne},
+	}, {
+		Audit:  auditedOnStudies,
+		Attack: phase.Attack{Name: "linear classifier of studies", Design: phase.OneByOne},
 	}},
 }
 
@@ -82,6 +86,7 @@ func newLinear(r *phase.Run, image [3]int) (*linear, error) {
 	} else if strings.HasPrefix(source, "hf:") && r.Spec.Sites == nil { // each site may have another name for it
 		s.Encoder.Source = source
 	}
+	s.ByPlane = r.Spec.Data.Slices.Plane == config.AllPlanes && r.Spec.Sites == nil // each site may cut in its own way
 	if len(r.Classes) > 1 {
 		s.Labels = []linearmodel.Label{{Name: cmp.Or(r.Spec.JointData().Table.Label, "class"), Values: r.Classes}}
 	}
@@ -119,7 +124,7 @@ func newShared(r *phase.Run, steps int) (phase.Phase, error) {
 
 // dim is the length of the longest sum of any step.
 func (p *linear) dim() int {
-	features := p.settings.Encoder.Dim()
+	features := p.settings.Dim()
 	return max(p.settings.Outputs()*features, clipped.Dim(1, features))
 }
 
@@ -152,9 +157,10 @@ func (p *linear) Forecast() phase.Forecast {
 }
 
 func (p *linear) cost() phase.Forecast {
-	entry := 2 * p.settings.Encoder.Dim()
+	entry := 2 * p.settings.Dim()
+	perUnit := min(max(p.run.Spec.Data.Slices.Count, 1)*p.settings.Planes(), maxImages) // any further images of a unit are private
 	return phase.Forecast{CacheBytes: p.run.CacheSize(entry), Work: []phase.Work{{
-		Name: "linear classifier's encoder", Images: int(p.run.Misses(p.Mechanisms[0], 1, entry)), Step: p.run.Timed(p.settings.Encoder, p.settings.Shape()),
+		Name: "linear classifier's encoder", Images: perUnit * int(p.run.Misses(p.Mechanisms[0], 1, entry)), Step: p.run.Timed(p.settings.Encoder, p.settings.Shape()),
 	}}}
 }
 
@@ -167,12 +173,12 @@ func (p *linear) Report(ctx context.Context, o *phase.Outcome) (section.Section,
 	if o.Test == nil || len(p.run.Classes) < 2 {
 		return s, nil
 	}
-	predicted, err := o.Predict(ctx, linearmodel.Opener{Encoder: p.run.Encoder}, linearmodel.File)
+	tested, predicted, err := o.Predict(ctx, linearmodel.Opener{Encoder: p.run.Encoder}, linearmodel.File)
 	if err != nil {
 		return s, err
 	}
 	s.Phase.Ablations = []*section.Ablation{{
-		TrainedOn: "the real images, privately", Meaning: "The direct classifier, by its part of ε.", Accuracy: new(classifier.Accuracy(o.Test, predicted)),
+		TrainedOn: "the real images, privately", Meaning: "The direct classifier, by its part of ε.", Accuracy: new(classifier.Accuracy(tested, predicted)),
 	}}
 	return s, nil
 }
@@ -183,6 +189,12 @@ func audited(classes int, labels attributes.Schema) func(*phase.Run, int) error 
 		r.Classes, r.Attributes, r.Encoder, r.Spec.Guide = r.Classes[:classes], labels, vit.Random(1), &config.Guide{LinearShare: 0.1}
 		return r.Add(phase.Method{New: func(r *phase.Run) (phase.Phase, error) { return newShared(r, config.MinGuideSteps) }})
 	}
+}
+
+func auditedOnStudies(r *phase.Run, steps int) error {
+	r.Spec.Data.AnswerFor = dataset.ForVolume
+	r.Spec.Data.Slices = config.Slices{Count: 1, Plane: config.AllPlanes}
+	return audited(2, nil)(r, steps)
 }
 
 // direct is the phase of a run that makes no images. It implements phase.Trainer.

@@ -1,17 +1,21 @@
 package linear
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/nn/classifier"
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/linearmodel"
 	"github.com/dploda/dploda/internal/phase/phasetest"
+	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/model/pretrained"
 )
 
@@ -39,7 +43,10 @@ func lit(t *testing.T, seed, n int) (dataset.Dataset, func(image int) attributes
 func train(t *testing.T, r *phase.Run, w *phase.Worker, epsilon float64) linearmodel.Classifier {
 	c, height, width := w.Data.Shape()
 	r.Encoder, r.Base = vit.Random(1), &pretrained.Base{Traits: pretrained.Traits{Image: [3]int{c, height, width}}}
-	r.Spec = &config.RunSpec{Guide: &config.Guide{LinearShare: 0.5}, Data: config.Data{NominalSize: w.Units.Len()}, Privacy: config.Privacy{Epsilon: epsilon, Delta: 1e-5}}
+	r.Spec = cmp.Or(r.Spec, new(config.RunSpec))
+	r.Spec.Guide = &config.Guide{LinearShare: 0.5}
+	r.Spec.Data.NominalSize = w.Units.Len()
+	r.Spec.Privacy = config.Privacy{Epsilon: epsilon, Delta: 1e-5}
 	p, err := Method.New(r)
 	must(t, err)
 	w.Device = cpu.New()
@@ -77,7 +84,7 @@ func TestEveryLabelIsLearnt(t *testing.T) {
 		trained := train(t, &c.Run, &c.Worker, 8)
 		test, _ := lit(t, 2, 300)
 		right, all, i := map[[2]int]float64{}, map[[2]int]float64{}, 0
-		must(t, trained.EachInput(t.Context(), test, func(input []float32) {
+		must(t, trained.EachInput(t.Context(), test, dataset.AllStudies(test), func(input []float32) {
 			for label, p := range trained.Probabilities(input) {
 				value := test.Label(i)
 				if trained.Labels[label].Name == "bottom" {
@@ -98,10 +105,61 @@ func TestEveryLabelIsLearnt(t *testing.T) {
 	}
 }
 
+// inThreePlanes makes a study of every three images, one for each plane.
+type inThreePlanes struct{ dataset.Dataset }
+
+func (inThreePlanes) Views() func(int) dataset.View {
+	return func(image int) dataset.View {
+		return dataset.View{Study: int32(image / codec.PlaneCount), Plane: codec.Plane(image % codec.PlaneCount)}
+	}
+}
+
+// brightInOnePlane are studies whose class is the plane of their bright image, so that neither one image nor the mean of
+// all three tells it.
+func brightInOnePlane(t *testing.T, seed, studies int) dataset.Dataset {
+	const side = 8
+	random := phasetest.Random(seed)
+	var pixels []uint8
+	var labels []uint16
+	for image := range studies * codec.PlaneCount {
+		class := image / codec.PlaneCount % 2
+		labels = append(labels, uint16(class))
+		for j := range side * side {
+			level := 60 + random.Intn(80)
+			if image%codec.PlaneCount == class && j < side*side/2 {
+				level += 40
+			}
+			pixels = append(pixels, uint8(level))
+		}
+	}
+	data, err := dataset.NewMemory(1, side, side, []string{"axial", "coronal"}, pixels, labels)
+	must(t, err)
+	return inThreePlanes{data}
+}
+
+func TestPlanesAreToldApart(t *testing.T) {
+	data, test := brightInOnePlane(t, 1, 200), brightInOnePlane(t, 2, 100)
+	volumes := make([]uint32, data.Len())
+	for i := range volumes {
+		volumes[i] = uint32(i / codec.PlaneCount)
+	}
+	accuracy := func(plane string) float64 {
+		r := &phase.Run{Classes: data.Classes(), Spec: &config.RunSpec{Data: config.Data{Slices: config.Slices{Count: 1, Plane: plane}}}}
+		trained := train(t, r, &phase.Worker{Data: data, Units: dataset.Grouped(volumes)}, 8)
+		studies := dataset.AllStudies(test)
+		answers, err := trained.Answer(t.Context(), test, studies)
+		must(t, err)
+		return classifier.Accuracy(dataset.FirstImages(test, studies), task.Classes(answers))
+	}
+	if apart, pooled := accuracy(config.AllPlanes), accuracy(""); apart < 0.9 || pooled > 0.7 {
+		t.Errorf("the accuracy is %.2f with the planes apart, and %.2f with all in one mean", apart, pooled)
+	}
+}
+
 func TestDegenerateImagesGiveNumbers(t *testing.T) {
 	phasetest.Degenerate(t, func(t *testing.T, data dataset.Dataset, epsilon float64) {
 		trained := train(t, &phase.Run{Classes: []string{"a", "b", "c"}}, &phase.Worker{Data: data, Units: dataset.EachImage(data.Len())}, epsilon)
-		must(t, trained.EachInput(t.Context(), data, func(input []float32) {
+		must(t, trained.EachInput(t.Context(), data, dataset.AllStudies(data), func(input []float32) {
 			if p := trained.Probabilities(input)[0]; slices.ContainsFunc(p, func(v float32) bool { return !(0 <= v && v <= 1) }) {
 				t.Errorf("the probabilities are %v", p)
 			}

@@ -1,8 +1,7 @@
 package linear
 
 import (
-	"slices"
-
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/data/attributes"
@@ -14,8 +13,8 @@ import (
 )
 
 const (
-	// The encoder reads so many images of a unit, and the same in all steps. Source: a limit on time.
-	maxImages = 16
+	// The encoder reads so many studies of a unit and so many images of a study, and the same in all steps. Source: a limit on time.
+	maxStudies, maxImages = 16, 96
 	// Features are cached in 16 bits, in these steps. Source: after a layer norm they lie within the root of the encoder's width.
 	quantum = 1.0 / 1024
 	// An image's gradient is clipped from this norm on. Source: trials on the sets of tools/private_classifier.py.
@@ -33,28 +32,50 @@ type linearTask struct {
 
 func (p *linear) Task(m plan.Mechanism, w *phase.Worker) (phase.Task, error) {
 	s := p.settings
-	t := &linearTask{training: p.newTraining(m), worker: w, cache: phase.NewCache[int16](w.Data.Len(), 2*s.Encoder.Dim())}
+	t := &linearTask{training: p.newTraining(m), worker: w, cache: phase.NewCache[int16](w.Data.Len(), 2*s.Dim())}
 	t.Prefetcher = phase.Prefetcher{
 		Data: w.Data, Caches: []phase.Dropper{t.cache},
 		Blocks: task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, SetState: t.training.broadcast().SetState, Unit: t.unit},
 		Compile: func() (*statistics.Extractor, error) {
 			return statistics.NewExtractor(s.Encoder, s.Shape(), p.run.Encoder, w.Device, w.Threads)
 		},
-		Missing: func(images []uint32) []uint32 {
-			return slices.DeleteFunc(selected(images), func(i uint32) bool { return t.cache.Has(int(i)) })
-		},
+		Missing: t.missing,
 	}
 	return t, nil
 }
 
-func selected(images []uint32) []uint32 { return phase.Subsample(images, maxImages, 0) }
+// studies returns what is read of a unit's images.
+func (t *linearTask) studies(images []uint32) []dataset.Study {
+	studies := phase.Subsample(dataset.StudiesOf(t.Data, images), maxStudies, 0)
+	for i, study := range studies {
+		studies[i] = dataset.Study{Images: phase.Subsample(study.Images, maxImages, 0), Planes: phase.Subsample(study.Planes, maxImages, 0)}
+	}
+	return studies
+}
 
-// features returns an image's features in dst. They are rounded whether or not the cache has room, so that a
+// missing returns the images of those of a unit's studies whose features are not cached.
+func (t *linearTask) missing(images []uint32) []uint32 {
+	var missing []uint32
+	for _, study := range t.studies(images) {
+		if !t.cache.Has(int(study.Images[0])) {
+			missing = append(missing, study.Images...)
+		}
+	}
+	return missing
+}
+
+// features returns a study's features in dst. They are rounded whether or not the cache has room, so that a
 // contribution does not depend on the cache.
-func (t *linearTask) features(dst []float32, image int) []float32 {
-	codes := t.cache.Get(image, func() []int16 {
-		exact, codes := t.Prefetched(image), make([]int16, len(dst))
+func (t *linearTask) features(dst []float32, study dataset.Study) []float32 {
+	codes := t.cache.Get(int(study.Images[0]), func() []int16 {
+		pool := t.training.NewPool()
+		defer pool.Clear()
+		for i, image := range study.Images {
+			pool.Add(study.Planes[i], t.Prefetched(int(image)))
+		}
+		exact := pool.Mean()
 		linalg.Clamp(exact, (1<<15-1)*quantum)
+		codes := make([]int16, len(dst))
 		for j, v := range exact {
 			codes[j] = int16(v / quantum)
 		}
@@ -66,8 +87,10 @@ func (t *linearTask) features(dst []float32, image int) []float32 {
 	return dst
 }
 
-// values returns an image's value of each label.
-func (t *linearTask) values(image int) (row attributes.Row) {
+// values returns a study's value of each label.
+func (t *linearTask) values(study dataset.Study) attributes.Row {
+	var row attributes.Row
+	image := int(study.Images[0])
 	if t.training.classes > 0 {
 		row = attributes.Row{int16(t.Data.Label(image))}
 	}
@@ -78,28 +101,31 @@ func (t *linearTask) values(image int) (row attributes.Row) {
 func (t *linearTask) unit(dst *clip.Vector, images []uint32) {
 	s, features := t.training, make([]float32, len(t.training.Centre))
 	defer clear(features)
-	images = selected(images)
+	studies := t.studies(images)
 	switch s.stage() {
 	case centreStage:
-		s.mean().Contribute(dst, images, func(i int, row func(int) []float32) {
-			linalg.AddScaled(t.features(features, i), -1, s.Centre)
-			linalg.AddScaled(row(0), 1, features)
+		numbers := make([]uint32, len(studies))
+		for i := range numbers {
+			numbers[i] = uint32(i)
+		}
+		s.mean().Contribute(dst, numbers, func(i int, row func(int) []float32) {
+			linalg.AddScaled(row(0), 1, s.Centred(t.features(features, studies[i])))
 		})
 	case countStage:
 		counts := s.ByLabel(dst.Block(0, len(s.priors)))
-		for _, i := range images {
-			for label, value := range t.values(int(i)) {
+		for _, study := range studies {
+			for label, value := range t.values(study) {
 				if value != attributes.Unknown {
-					counts[label][value] += s.countWeight(label) / float32(len(images))
+					counts[label][value] += s.countWeight(label) / float32(len(studies))
 				}
 			}
 		}
 	case descentStage:
-		// The gradients of a unit's images partly cancel, so their mean would waste most of the norm.
-		weight := 1 / linalg.Sqrt(float32(len(images)))
-		for _, i := range images {
-			input := s.Input(t.features(features, int(i)))
-			residuals := t.residuals(input, t.values(int(i)))
+		// The gradients of a unit's studies partly cancel, so their mean would waste most of the norm.
+		weight := 1 / linalg.Sqrt(float32(len(studies)))
+		for _, study := range studies {
+			input := s.Input(t.features(features, study))
+			residuals := t.residuals(input, t.values(study))
 			least := minResidual * linalg.Norm(residuals)
 			for k, v := range residuals {
 				if linalg.Abs(v) > least {

@@ -20,7 +20,7 @@ type extended struct {
 	classDim int
 
 	linear    task.Predictor
-	answers   map[int]int // of linear, by image; empty between steps
+	answers   map[int]task.Answer // of linear, by image; empty between steps
 	probe     *labelprobe.Probe
 	segmenter *segmenter.Segmenter
 	overlaps  map[uint32][]float32 // by image, those of its whole unit; empty between steps
@@ -114,5 +114,5 @@ func (t *extended) forget() {
 		clear(v)
 	}
 	clear(t.overlaps)
-	clear(t.answers)
+	task.Forget(t.answers)
 }

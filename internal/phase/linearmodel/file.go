@@ -18,11 +18,13 @@ var container = sampler.Container{Kind: "linear", Version: "2"}
 
 // Settings are the metadata of the file. All are public.
 type Settings struct {
-	Labels   []Label        `json:"labels"` // the class comes first, unless the run has none
-	Image    [3]int         `json:"image"`
-	Reading  config.Reading `json:"reading"`
-	Encoder  Encoder        `json:"encoder"`
-	TestMode bool           `json:"test_mode"`
+	Labels  []Label        `json:"labels"` // the class comes first, unless the run has none
+	Image   [3]int         `json:"image"`
+	Reading config.Reading `json:"reading"`
+	Encoder Encoder        `json:"encoder"`
+	// ByPlane says that the model has features of its own for each of the three planes.
+	ByPlane  bool `json:"by_plane,omitempty"`
+	TestMode bool `json:"test_mode"`
 	// Adapted is AdaptedNotice once Model.Adapt has changed the weights. It is a sentence, so that any viewer of the file shows it.
 	Adapted string `json:"adapted,omitempty"`
 }
@@ -95,7 +97,7 @@ func (s Settings) fit(values int) bool {
 		return false
 	case slices.Min(sides) < 1 || slices.Max(sides) > 2*statistics.MaxSide:
 		return false
-	case s.Encoder.Width < 1 || s.Encoder.Width > values || s.Encoder.Dim() > values/s.Outputs():
+	case s.Encoder.Width < 1 || s.Encoder.Width > values || s.Dim() > values/s.Outputs():
 		return false
 	}
 	return s.Reading.Check() == nil

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/numeric/linalg"
 	"github.com/dploda/dploda/internal/device/numeric/logistic"
@@ -60,7 +62,7 @@ type Model struct {
 
 // New returns a model of zeros.
 func New(s Settings) *Model {
-	dim, outputs := s.Encoder.Dim(), s.Outputs()
+	dim, outputs := s.Dim(), s.Outputs()
 	return &Model{s, make([]float32, dim), make([]float32, outputs*dim), make([]float32, outputs)}
 }
 
@@ -83,15 +85,6 @@ func (s Settings) ByLabel(outputs []float32) (parts [][]float32) {
 // Shape is that of an image.
 func (s Settings) Shape() device.Shape {
 	return device.Shape{C: s.Image[0], H: s.Image[1], W: s.Image[2]}
-}
-
-// Input centres features in place, and scales them to a norm of 1, of which each layer gets an equal part.
-func (m *Model) Input(features []float32) []float32 {
-	linalg.AddScaled(features, -1, m.Centre)
-	for layer := range slices.Chunk(features, m.Encoder.Width) {
-		linalg.Scale(layer, 1/(linalg.Norm(layer)*linalg.Sqrt(float32(len(m.Encoder.Layers)+1))))
-	}
-	return features
 }
 
 // Logits returns those of all labels.
@@ -126,32 +119,56 @@ func (m *Model) On(encoder *vit.Model, dev device.Device, threads int) (Classifi
 	return Classifier{m, encoder, dev, threads}, m.Encoder.Check(encoder)
 }
 
-// EachInput calls visit with each image's Input, in order.
-func (c Classifier) EachInput(ctx context.Context, images classifier.Images, visit func(input []float32)) error {
+// EachInput calls visit with each study's Input, in order.
+func (c Classifier) EachInput(ctx context.Context, images classifier.Images, studies []dataset.Study, visit func(input []float32)) error {
 	e, err := statistics.NewExtractor(c.Encoder, c.Shape(), c.encoder, c.device, c.threads)
 	if err != nil {
 		return err
 	}
 	defer device.Close(e.Executable)
-	for first := 0; first < images.Len(); first += statistics.AtOnce {
-		some, err := e.Extract(ctx, min(statistics.AtOnce, images.Len()-first), func(i int) statistics.Example {
-			return statistics.Example{Pixels: images.Image(first + i)}
+	var all []uint32
+	for _, study := range studies {
+		all = append(all, study.Images...)
+	}
+	pool := c.NewPool()
+	defer pool.Clear() // the features may be private
+	for batch := range slices.Chunk(all, statistics.AtOnce) {
+		some, err := e.Extract(ctx, len(batch), func(i int) statistics.Example {
+			return statistics.Example{Pixels: images.Image(int(batch[i]))}
 		})
 		if err != nil {
 			return err
 		}
 		for _, features := range some {
-			visit(c.Input(features))
-			clear(features) // they may be private
+			pool.Add(studies[0].Planes[pool.Images()], features)
+			clear(features)
+			if pool.Images() == len(studies[0].Images) {
+				visit(c.Input(pool.Mean()))
+				pool.Clear()
+				studies = studies[1:]
+			}
 		}
 	}
 	return nil
 }
 
-// Predict implements task.Predictor, by the first label.
-func (c Classifier) Predict(ctx context.Context, images classifier.Images) (predicted []int, _ error) {
-	err := c.EachInput(ctx, images, func(input []float32) { predicted = append(predicted, Best(c.ByLabel(c.Logits(input))[0])) })
-	return predicted, err
+// Predict implements task.Predictor, by the first label. It takes each image for a study of its own.
+func (c Classifier) Predict(ctx context.Context, images classifier.Images) ([]int, error) {
+	studies := make([]dataset.Study, images.Len())
+	for i := range studies {
+		studies[i] = dataset.Study{Images: []uint32{uint32(i)}, Planes: []codec.Plane{codec.Axial}}
+	}
+	answers, err := c.Answer(ctx, images, studies)
+	return task.Classes(answers), err
+}
+
+// Answer implements task.StudyPredictor.
+func (c Classifier) Answer(ctx context.Context, images classifier.Images, studies []dataset.Study) ([]task.Answer, error) {
+	var answers []task.Answer
+	err := c.EachInput(ctx, images, studies, func(input []float32) {
+		answers = append(answers, task.Answer{Class: Best(c.ByLabel(c.Logits(input))[0]), Probabilities: c.Probabilities(input)})
+	})
+	return answers, err
 }
 
 // Best returns the index of the largest score.

@@ -28,11 +28,6 @@ const (
 	ScoreClassWeight = 0.8
 )
 
-// A Predictor gives each image a class, which must not depend on the other images.
-type Predictor interface {
-	Predict(context.Context, classifier.Images) ([]int, error)
-}
-
 // An Opener reads the file of a classifier.
 type Opener interface {
 	Open(file []byte, dev device.Device, threads int) (Predictor, error)
@@ -47,7 +42,7 @@ func (n Network) Open(file []byte, dev device.Device, threads int) (Predictor, e
 }
 
 // Score adds up how a classifier does on examples (units of protection with all their images).
-// Each contributes the shares of its images that are classified rightly and wrongly, which add
+// Each contributes the shares of its studies that are classified rightly and wrongly, which add
 // up to 1. If the mechanism has more than ScoreDim coordinates, these totals are followed by
 // ScoreDim counts for each class.
 type Score struct {
@@ -79,59 +74,57 @@ func (s *Score) Drop() { s.classifier = nil }
 
 // Accumulate implements worker.Task.
 func (s *Score) Accumulate(ctx context.Context, step uint64, key [32]byte, ids []uint32, sum []int32) error {
-	predicted, err := s.Answers(ctx, s.classifier, ids)
-	defer clear(predicted) // leave no un-noised value in memory
+	answers, err := s.Answers(ctx, s.classifier, ids)
+	defer Forget(answers)
 	if err != nil {
 		return err
 	}
 	return Blocks{Mechanism: s.Mechanism, Units: s.Units, Contribute: func(unit *clip.Vector, i int) {
 		dst := unit.Block(0, unit.Len())
-		Count(dst, s.Data.Label(i), predicted[i])
+		Count(dst, s.Data.Label(i), answers[i])
 		if s.Extension != nil {
 			s.Extension.Extend(dst, i)
 		}
 	}}.Accumulate(ctx, step, key, ids, sum)
 }
 
-// Answers returns a classifier's class for each image of some units, by the image's index.
-func (s *Score) Answers(ctx context.Context, p Predictor, ids []uint32) (map[int]int, error) {
-	asked := someImages{Dataset: s.Data}
+// Answers returns a classifier's answer for each image of some units, by the image's index. It is that of the image's study.
+func (s *Score) Answers(ctx context.Context, p Predictor, ids []uint32) (map[int]Answer, error) {
+	var studies []dataset.Study
+	var weights []float32
 	for _, id := range ids {
 		images, err := imagesOf(s.Units, id)
 		if err != nil {
 			return nil, err
 		}
-		asked.indices = append(asked.indices, images...)
+		own := Studies(p, s.Data, images)
+		for _, study := range own {
+			weights = append(weights, float32(len(images))/float32(len(own)*len(study.Images)))
+		}
+		studies = append(studies, own...)
 	}
-	predicted, err := p.Predict(ctx, asked)
-	defer clear(predicted)
-	answers := make(map[int]int, len(predicted))
-	for i, class := range predicted {
-		answers[int(asked.indices[i])] = class
+	given, err := Ask(ctx, p, s.Data, studies)
+	defer clear(given)
+	answers := map[int]Answer{}
+	for i, answer := range given {
+		answer.Weight = weights[i]
+		for _, image := range studies[i].Images {
+			answers[int(image)] = answer
+		}
 	}
 	return answers, err
 }
 
-// Count adds the answer for an image of a class to the counts at the start of dst, at a norm of ScoreNorm.
-func Count(dst []float32, class, answer int) {
+// Count adds the answer for an image of a class to the counts at the start of dst, at a norm of ScoreNorm times its weight.
+func Count(dst []float32, class int, answer Answer) {
 	outcome := ScoreWrong
-	if answer == class {
+	if answer.Class == class {
 		outcome = ScoreRight
 	}
 	if len(dst) == ScoreDim {
-		dst[outcome]++
+		dst[outcome] += answer.Weight
 	} else {
-		dst[outcome] += ScoreTotalWeight
-		dst[ScoreDim*(1+class)+outcome] += ScoreClassWeight
+		dst[outcome] += float32(ScoreTotalWeight * answer.Weight)
+		dst[ScoreDim*(1+class)+outcome] += float32(ScoreClassWeight * answer.Weight)
 	}
 }
-
-// someImages are the images of a data set that have the given indices.
-type someImages struct {
-	dataset.Dataset
-	indices []uint32
-}
-
-func (s someImages) Len() int            { return len(s.indices) }
-func (s someImages) Image(i int) []uint8 { return s.Dataset.Image(int(s.indices[i])) }
-func (s someImages) Label(i int) int     { return s.Dataset.Label(int(s.indices[i])) }

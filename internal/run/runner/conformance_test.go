@@ -141,7 +141,7 @@ func (s *subject) tasks(t *testing.T, units population, dev device.Device, threa
 	shape := s.Base.Traits.Image
 	data, err := dataset.NewMemory(shape[0], shape[1], shape[2], drawn.ShapeNames(), pixels, labels)
 	must(t, err)
-	w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: dev, Threads: threads, Attributes: specimen.Attributes(s.Run, data), Annotation: runplan.RandomAnnotations(s.Regions, data)}
+	w := phase.Worker{Data: specimen.InStudies(s.Run, data), Units: dataset.Grouped(unitOf), Device: dev, Threads: threads, Attributes: specimen.Attributes(s.Run, data), Annotation: runplan.RandomAnnotations(s.Regions, data)}
 	w.Latents, err = rundata.Encoding{Plan: &runplan.Plan{Run: *s.Run}, Device: dev, Threads: threads}.Latents(t.Context(), data)
 	must(t, err)
 	for i, m := range s.mechanisms {

@@ -15,7 +15,7 @@ KEYS = {"size": "image", "base": "base", "encoder": "guide.encoder",
 FOR_FOLDERS = ("table", "image", "label", "skip_label", "sheet", "paths", "ignore", "train", "test", "test_table", "split", "archives", "unit_folder", "unit_pattern", "unit_array",
                "annotations", "box_columns", "kind")
 OF_LABELS = ("bins", "values", "separator", "empty", "uncertain", "other", "missing", "decimal")  # they also take a dict by column
-REPEATED = (*OF_LABELS, "table", "label", "skip_label", "test_table", "class", "test", "ignore", "classes", "annotations", "kind", "box_columns")
+REPEATED = (*OF_LABELS, "table", "label", "skip_label", "test_table", "class", "test", "ignore", "series", "classes", "annotations", "kind", "box_columns")
 JOINED = {"skip_checks": ",", "skip_dicom": ",", "crop_margins": ",", "resize": "x", "window": ".."}
 
 ABSENT = sentinel("ABSENT")

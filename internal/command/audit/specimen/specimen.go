@@ -5,12 +5,14 @@ package specimen
 import (
 	"crypto/sha256"
 	_ "embed"
+	"hash/crc32"
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/command/audit"
 	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/regions"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/inputs/config"
@@ -119,6 +121,23 @@ type fewerClasses struct {
 func (f fewerClasses) Classes() []string { return f.classes }
 func (f fewerClasses) Label(i int) int   { return f.Dataset.Label(i) % len(f.classes) }
 
+// InStudies gives images their views, if the run answers for studies. All claim to be of one study, so that a phase leaks
+// unless it keeps the units apart. Each image's plane follows from its own pixels.
+func InStudies(r *phase.Run, images dataset.Dataset) dataset.Dataset {
+	if r.Spec.Data.AnswerFor == "" {
+		return images
+	}
+	return oneStudy{images}
+}
+
+type oneStudy struct{ dataset.Dataset }
+
+func (s oneStudy) Views() func(image int) dataset.View {
+	return func(image int) dataset.View {
+		return dataset.View{Plane: codec.Plane(crc32.ChecksumIEEE(s.Image(image)) % codec.PlaneCount)}
+	}
+}
+
 // UnitImages is how many images a canary has that is attacked by itself: a count of images, not of
 // units, is then far off.
 const UnitImages = 16
@@ -167,7 +186,7 @@ func Training(method phase.Method, mechanism, canaries, steps int) (audit.Traini
 	return audit.Training{
 		Dim: attacked.Dim, Arithmetic: choice.Current().Kind(),
 		NewTask: func(m plan.Mechanism) (t worker.Task, err error) {
-			w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: choice.Current(), Threads: 1, Attributes: Attributes(r, data), Annotation: Annotations(r.Regions, data)}
+			w := phase.Worker{Data: InStudies(r, data), Units: dataset.Grouped(unitOf), Device: choice.Current(), Threads: 1, Attributes: Attributes(r, data), Annotation: Annotations(r.Regions, data)}
 			err = upTo(m, func(p phase.Phase, m plan.Mechanism) (err error) {
 				t, err = p.Task(m, new(w))
 				return err

@@ -36,6 +36,7 @@ type dataValues struct {
 	UnitFallback string
 	Protects     string
 	Repeat       bool
+	AnswerFor    string
 	Attributes   []attributes.Column
 }
 
@@ -44,7 +45,7 @@ func (d *draft) dataValues() dataValues {
 	if d.found.Attributes == nil { // which speak for themselves
 		reading = d.found.Lines()
 	}
-	return dataValues{Layout: d.found.Layout, Attributes: d.found.Attributes, Reading: reading, Units: d.grouping, Grouped: d.grouped(), ReadOff: d.readOff(), SkipChecks: d.skippedChecks(), Manifest: d.manifest, UnitFallback: d.UnitFallback, Protects: d.Protects, Repeat: d.rehearses(), CopiesOnce: d.countsCopiesOnce()}
+	return dataValues{Layout: d.found.Layout, Attributes: d.found.Attributes, Reading: reading, Units: d.grouping, Grouped: d.grouped(), ReadOff: d.readOff(), SkipChecks: d.skippedChecks(), Manifest: d.manifest, UnitFallback: d.UnitFallback, Protects: d.Protects, Repeat: d.rehearses(), AnswerFor: d.answerFor(), CopiesOnce: d.countsCopiesOnce()}
 }
 
 // countsCopiesOnce is false for an owner who overrules the check copies, and so wants every file read.
@@ -60,6 +61,7 @@ func (d *draft) readOff() string {
 		written bool
 	}{
 		{"archives", y.Archives != ""}, {"split", y.Split.Train != ""}, {"table", y.Table.File != ""}, {"join", y.Join != nil}, {"attributes", d.found.Attributes != nil}, {"annotations", d.found.Annotations != nil}, {"paths", y.Paths != ""}, {"ignore", len(y.Ignore) > 0}, {"skip_dicom", len(y.SkipDICOM) > 0},
+		{"slices", y.Slices != d.Known.Slices}, {"answer_for", d.AnswerFor == "" && d.found.AnswerFor != ""},
 	} {
 		if k.written {
 			keys = append(keys, k.name)
@@ -88,6 +90,7 @@ func surveyData(dir string, o Options) (*draft, error) {
 	known := *o.Known
 	grouping := o.grouping()
 	known.Units = grouping
+	known.ForClassifier = o.Method == methodDirect && o.mayUseEncoder()
 	var images []dataset.Traits
 	known.Each = func(t dataset.Traits) {
 		crop(&t.Height, &t.Width)
@@ -106,6 +109,9 @@ func surveyData(dir string, o Options) (*draft, error) {
 	d := &draft{Options: o, found: found, dir: dir, grouping: grouping}
 	if d.Name == "" {
 		d.Name = nameOf(folder)
+	}
+	if err := d.checkAnswers(); err != nil {
+		return nil, terminal.Usage(err)
 	}
 	if err := d.findUnits(images); err != nil {
 		return nil, terminal.Usage(err)

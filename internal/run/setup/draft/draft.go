@@ -60,6 +60,7 @@ type Options struct {
 	Units, UnitColumn string // data.units and data.unit_column, likewise
 	UnitFallback      string // data.unit_fallback
 	Protects          string // data.protects
+	AnswerFor         string // data.answer_for, or "image" for none; "": what the labels are of
 	// Channels, Window, Background and Resize declare these keys of data.transform. Those that are
 	// zero are read off the images.
 	Channels, Window, Background string

@@ -42,8 +42,12 @@ func (d *draft) minEncoderSteps() int {
 
 // encodable reports whether the hub's encoder would improve the run's images or its direct classifier, and the owner has not declined it.
 func (d *draft) encodable() bool {
-	return d.Hub != nil && (d.settings.Guide != nil || d.settings.Direct != nil) && !d.NoEncoder && d.longerSide() >= d.minEncodedSide()
+	helps := d.longerSide() >= d.minEncodedSide() || d.needsLinear()
+	return d.Hub != nil && (d.settings.Guide != nil || d.settings.Direct != nil) && !d.NoEncoder && helps
 }
+
+// mayUseEncoder reports whether there is an encoder to be had, and the owner has not declined it.
+func (o Options) mayUseEncoder() bool { return o.Encoder != "" || o.Hub != nil && !o.NoEncoder }
 
 // encoderHint names the flag for the encoder where --gradients has taken its place.
 func (d *draft) encoderHint() string {
@@ -82,6 +86,17 @@ func (d *draft) downloadEncoder() error {
 	return nil
 }
 
+// requireEncoder takes the owner's encoder, or else the hub's.
+func (d *draft) requireEncoder() error {
+	switch {
+	case d.encoder.name != "":
+		return nil
+	case d.Encoder != "":
+		return d.useNamedEncoder()
+	}
+	return d.downloadEncoder()
+}
+
 // withEncoder changes the tuned settings of a run with a guide to those for an encoder.
 func withEncoder(r *phase.Run, encoder string) error {
 	g := r.Spec.Guide
@@ -103,7 +118,8 @@ func withEncoder(r *phase.Run, encoder string) error {
 // addEncoder puts the draft's encoder into its guide, for an allocation.
 func (d *draft) addEncoder(ctx context.Context, a allocation) error {
 	if d.settings.Direct != nil {
-		d.makeDirectLinear()
+		d.setDirectLinear()
+		d.notes = append(d.notes, problem.UsesEncoder.Errorf("the classifier uses DINOv2 (%s), which must not have been trained on your images", d.encoder.description))
 		return nil
 	}
 	d.settings.EncoderFolder = d.encoder.folder

@@ -82,8 +82,10 @@ func (d *draft) chooseSize() (box, canvas [2]int, _ error) {
 		}
 	}
 	box = d.chooseBox(canvas)
-	if d.found.Kind == config.KindFolder || box != sizeOf(d.units[0][0]) {
-		if d.transform.Resize, d.transform.Fill = slices.Clone(box[:]), d.Fill; !d.Fill {
+	if d.found.Kind == config.KindFolder || d.found.Slices.Count > 0 || box != sizeOf(d.units[0][0]) {
+		d.transform.Resize = slices.Clone(box[:])
+		d.transform.Fill = d.Fill
+		if !d.Fill && d.found.Slices.Plane != config.AllPlanes { // across thick slices, pixels are far from square
 			d.transform.KeepProportions, d.transform.MaxStretch = true, maxStretch
 		}
 	}
