@@ -8,9 +8,7 @@ import (
 
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/data/tags"
-	"github.com/dploda/dploda/internal/format/terminal"
 )
 
 // identity returns the run's Admit, without the fields that depend on its data domain.
@@ -167,7 +165,7 @@ func (c *Coordinator) sameImages(ctx context.Context, then ledger.Admit) error {
 	if hasOthers(now, known) {
 		return errOtherImages(c.run)
 	}
-	return c.refuseWithdrawn(ctx)
+	return c.refuseWithdrawn(ctx, then)
 }
 
 // hasOthers reports whether a run's tags hold an image that its record lacks. Fewer images are no harm: somebody may
@@ -191,6 +189,8 @@ type placement struct {
 	attach *ledger.Attach
 	store  *tags.Store
 	record tags.Record
+	// regrouped is a refusal for which the ledger may have better words, since the run has the other kind of unit.
+	regrouped error
 }
 
 // place finds the run's domain and version. It tries the entries on a copy of the ledger, so that a refused run leaves
@@ -223,9 +223,6 @@ func (c *Coordinator) place(ctx context.Context, a ledger.Admit) (*placement, er
 	if err := p.findVersion(ctx, view, c); err != nil {
 		return nil, err
 	}
-	if err := c.refuseWithdrawn(ctx); err != nil {
-		return nil, err
-	}
 	if p.attach != nil {
 		p.attach.Prev = trial.Head()
 		if err := domain.Try(trial, *p.attach); err != nil {
@@ -235,136 +232,10 @@ func (c *Coordinator) place(ctx context.Context, a ledger.Admit) (*placement, er
 	if p.admit, err = domain.TryAdmit(trial, p.admit); err != nil {
 		return nil, fmt.Errorf("the run cannot be admitted: %w", err)
 	}
+	if p.regrouped != nil {
+		return nil, p.regrouped
+	}
 	return p, nil
-}
-
-// findVersion compares the images with those of every domain. It refuses images of another domain, and units that
-// regroup earlier ones or conflict otherwise, without saying how many.
-//
-// Every run attaches a version of its own, under the run's id, even if the domain knows all its images. If a version
-// were attached only when an image came or went, the ledger, and the number of its entries in each statement, would
-// reveal that change.
-func (p *placement) findVersion(ctx context.Context, view ledger.View, c *Coordinator) error {
-	o := c.opt
-	owner, known := view.Domain(p.admit.Domain)
-	all := versionsOf(view)
-	versions := len(all)
-	switch {
-	case o.Run.Public && versions == 0:
-		return nil
-	case !o.Run.Public && known && owner.Register.Public:
-		return fmt.Errorf("data domain %q is of images declared public; these are private (data.public)", p.admit.Domain)
-	case !o.Run.Public && !known:
-		// The advice names the ledger explicitly, since DPLODA_CLUSTER may point to another one.
-		first, _ := domain.SplitCohort(p.admit.Domain)
-		register := o.Run.Unit.Registration(first)
-		if o.Store != nil {
-			return fmt.Errorf("data domain %q is not registered in the cluster's ledger; register it with '%s --cluster HOST:PORT'", p.admit.Domain, register)
-		}
-		return fmt.Errorf("data domain %q is not registered in %s; register it with '%s --state %s', or name the right folder with --state", p.admit.Domain, o.StateDir, register, terminal.Quote(o.StateDir))
-	}
-	err := c.store.shareTags(ctx, all...)
-	if err != nil {
-		return err
-	}
-	if p.store, err = tags.Open(o.StateDir, versions); err != nil {
-		return err
-	}
-	family, _ := domain.SplitCohort(p.admit.Domain)
-	hasEarlier := slices.ContainsFunc(domain.Cohorts(view, family), func(d ledger.DomainView) bool { return len(d.Versions) > 0 })
-	if p.record, err = o.Run.record(p.store.Key(), hasEarlier); err != nil {
-		return err
-	}
-	own, attached, like := ledger.VersionID(p.admit.Run), false, p.record.Tags
-	if o.Run.Likenesses != nil && versions > len(owner.Versions) {
-		if like, err = o.Run.Likenesses(p.store.Key()); err != nil {
-			return err
-		}
-	}
-	like, namesAndFlat := tags.Images(like), withinDomain(p.record.Units)
-	var earlier, directed []tags.Record // the latter must agree with the run on whether a unit adds or removes
-	for _, d := range view.Domains {
-		first, cohort := domain.SplitCohort(d.Register.Domain)
-		for _, v := range d.Versions {
-			other, err := p.store.Read(v)
-			if err != nil {
-				return err
-			}
-			switch same := d.Register.Domain == p.admit.Domain; {
-			case !same && first == family && (tags.Share(other.Tags, like) || tags.Share(other.Tags, namesAndFlat)):
-				return p.store.Overlap(errOtherCohort(first, cohort), other.Tags)
-			case !same && tags.Share(other.Tags, like):
-				return p.store.Overlap(errShared(d.Register.Domain, o.Run.Public), other.Tags)
-			case v == own && hasOthers(p.record.Tags, other):
-				return errOtherImages(p.admit.Run)
-			case v == own: // attached by a process that ended before its Admit
-				attached = true
-			case same && domain.Spends(view, v):
-				earlier = append(earlier, other)
-				if samples(p.admit) || slices.ContainsFunc(view.Runs, func(r ledger.RunView) bool { return r.Admit.Version == v && samples(r.Admit) }) {
-					directed = append(directed, other)
-				}
-			}
-		}
-	}
-	if o.Run.Public {
-		return nil
-	}
-	// The ledger has the better words for a run of the other kind of unit.
-	if moved := tags.Regrouped(earlier, p.record.Units); moved != nil && owner.Register.Unit == p.admit.Unit {
-		return p.store.Overlap(tags.ErrRegrouped, moved)
-	}
-	if changed := tags.ConflictChanged(directed, p.record.Units); changed != nil && o.Run.Adjacency == ledger.AddRemove {
-		return p.store.Overlap(tags.ErrConflictChanged, changed)
-	}
-	if p.admit.Version = own; !attached {
-		p.attach = &ledger.Attach{Domain: p.admit.Domain, Version: own}
-	}
-	return nil
-}
-
-// samples reports whether a run has steps that take only some units. Only these cost otherwise for an added unit than
-// for a removed one.
-func samples(a ledger.Admit) bool {
-	return slices.ContainsFunc(a.Phases, func(m plan.Mechanism) bool { return m.SampleRate() < 1 })
-}
-
-// record returns what the state folder is to keep of the run's images.
-func (r RunIdentity) record(key []byte, likenesses bool) (tags.Record, error) {
-	if r.Units != nil && !r.Public {
-		if units, err := r.Units(key, likenesses); units != nil || err != nil {
-			return tags.NewRecord(units, r.Settings), err
-		}
-	}
-	sorted, err := r.Tags(key)
-	return tags.Record{Tags: sorted, Settings: r.Settings}, err
-}
-
-// withinDomain returns, in ascending order, the tags that tell a unit only within its data domain: its name, and its
-// images if all are flat.
-func withinDomain(units []tags.Unit) []tags.Tag {
-	var all []tags.Tag
-	for _, u := range units {
-		if u.Name != (tags.Tag{}) {
-			all = append(all, u.Name)
-		}
-		if u.Flat() {
-			all = append(all, u.Marks()...)
-		}
-	}
-	return tags.Merge(all)
-}
-
-func errOtherCohort(domain string, cohort int) error {
-	return fmt.Errorf("some of the units belong to cohort %d of data domain %q, and would pay twice; "+
-		"'dploda init FOLDER --name %[2]s --nominal-size N' writes a config that leaves them out", cohort, domain)
-}
-
-func errShared(domain string, public bool) error {
-	if public {
-		return fmt.Errorf("images that are declared public (data.public) belong to the private data domain %q; take them out, or charge the run to it with data.public: false and privacy.domain: %[1]s", domain)
-	}
-	return fmt.Errorf("some of the images belong to data domain %q; charge the run to it with privacy.domain: %[1]s, or take them out", domain)
 }
 
 // settle makes the tags durable, and proposes the placement's Register and Attach.

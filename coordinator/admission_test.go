@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/data/tags"
 )
 
 // register opens a domain in a state folder, with room for a trial's run of
@@ -117,7 +118,11 @@ func TestASecondRunCannotExceedTheBudget(t *testing.T) {
 		x.refused(name, `belong to data domain "patients"`)
 	}
 	turned := private(t, dir, 212, "others", "a, saved upright", "e")
-	turned.id.Likenesses = tagsOf("a", "a, saved upright", "e")
+	turned.id.Units = func([]byte, bool) ([]tags.Unit, error) {
+		own, _ := tagsOf("a, saved upright")(nil)
+		likenesses, _ := tagsOf("a")(nil)
+		return []tags.Unit{{Images: []tags.Image{{Stored: own[0], Likenesses: likenesses}}}}, nil
+	}
 	turned.refused("another domain, an image that was turned", `belong to data domain "patients"`)
 	public := private(t, dir, 207, "", "a", "z")
 	public.id.Public = true

@@ -15,6 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/replica"
 	"github.com/dploda/dploda/internal/replica/peer"
@@ -198,7 +199,9 @@ func TestACarriedSiteKnowsItsImages(t *testing.T) {
 	register(t, dir, "others", 8_000_000)
 	private(t, dir, 1, "patients", "a", "b", "c").mustRun()
 	withdrawn := [16]byte{7}
-	onSite(t, dir, func(s *Store) error { return s.Withdraw(t.Context(), [16]byte{1}, "patients", [][16]byte{withdrawn}) })
+	onSite(t, dir, func(s *Store) error {
+		return s.Withdraw(t.Context(), tags.Withdrawal{Domain: "patients", Tags: []tags.Tag{withdrawn}})
+	})
 	before := siteView(t, dir)
 	c := newClusterOf(t, &Origin{State: dir}, nil, 2, "c1", "c2", "c3")
 	for i, last := range []string{"c1", "c2", "c3"} {
@@ -226,7 +229,7 @@ func TestACarriedSiteKnowsItsImages(t *testing.T) {
 			if err := open(byte(20+i), "others", "c", "d"); err == nil || !strings.Contains(err.Error(), `belong to data domain "patients"`) {
 				t.Errorf("%s: images of another domain: %v", r.name, err)
 			}
-			if people, _, err := r.store.Withdrawn(t.Context(), "patients@2"); !people[withdrawn] {
+			if known, _, err := r.store.Register(t.Context()); len(known.Withdrawals) != 1 {
 				t.Errorf("%s does not know of the withdrawal: %v", r.name, err)
 			}
 			return nil

@@ -83,7 +83,7 @@ func TestNoStepReadsAWithdrawnUnit(t *testing.T) {
 	ofUnits(t, dir, 1, "patients", "Ann:a", "Bob:b").admitted("both")
 	before := siteView(t, dir).Head
 	onSite(t, dir, func(s *Store) error {
-		return s.Withdraw(t.Context(), [16]byte{1}, "patients", []tags.Tag{tags.OfName(nil, "Ann")})
+		return s.Withdraw(t.Context(), tags.Withdrawal{Domain: "patients", Tags: []tags.Tag{tags.OfName(nil, "Ann")}, After: 1})
 	})
 	if siteView(t, dir).Head != before {
 		t.Error("the ledger shows the withdrawal")

@@ -32,6 +32,9 @@ type Coordinator struct {
 
 	computedOn string // the arithmetic on which this process last led the run
 
+	// withdrawals is the number of a cluster's withdrawals that the run was checked against.
+	withdrawals int
+
 	indexing sync.Mutex
 	indexes  map[string]*commitIndex // by phase
 }
@@ -64,6 +67,7 @@ func Open(ctx context.Context, o Options) (_ *Coordinator, err error) {
 func (c *Coordinator) enter(ctx context.Context) error {
 	for {
 		changed := c.store.Watch()
+		c.withdrawals = c.store.Withdrawals() // before the run is checked against them, which may be more by then
 		term, leading := c.ledger.leads()
 		if leading {
 			err := c.enterLeading(ctx, term)
@@ -91,6 +95,7 @@ func (c *Coordinator) enterLeading(ctx context.Context, term uint64) error {
 	if err := c.ledger.barrier(); err != nil {
 		return err
 	}
+	c.withdrawals = c.store.Withdrawals()
 	if err := c.checkFiles(); err != nil {
 		return err
 	}

@@ -38,10 +38,10 @@ type RunIdentity struct {
 	// the ledger knows private ones. If it fails, the run is not admitted; its error must name no image.
 	Tags func(key []byte) ([]tags.Tag, error)
 	// Likenesses returns, in ascending order, the tags that the images would have if other programs had saved them. It
-	// is called once, before admission, if another domain has images. If it is nil, only Tags are compared.
+	// is called for public images, if the ledger knows private ones. If it is nil, only Tags are compared.
 	Likenesses func(key []byte) ([]tags.Tag, error)
-	// Units returns the units of the same images, with likenesses if asked. It is nil, or returns nil, if they are
-	// made up.
+	// Units returns all units of the folder of private images, with likenesses if asked. It is nil, or returns nil, if
+	// the images are made up.
 	Units func(key []byte, likenesses bool) ([]tags.Unit, error)
 	// Settings are kept beside the tags, for later cohorts to inherit.
 	Settings []byte

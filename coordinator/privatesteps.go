@@ -78,6 +78,11 @@ func (s *privatePhase) propose(effect core.Effect) ([]core.Event, error) {
 	if !alone && s.Deposed() {
 		return nil, ErrDeposed
 	}
+	if _, charges := effect.(core.ProposeCharge); charges {
+		if err := s.c.refuseStale(); err != nil {
+			return nil, err
+		}
+	}
 	kind, build := s.entry(effect)
 	answer, err := s.c.propose(kind, build)
 	switch {

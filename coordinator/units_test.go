@@ -6,7 +6,7 @@ import (
 
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/data/tags"
+	"github.com/dploda/dploda/internal/inputs/persons"
 )
 
 func TestSampledRunsLeaveOutTheSameConflicts(t *testing.T) {
@@ -70,7 +70,7 @@ func TestANewLeaderRefusesToRegroup(t *testing.T) {
 	c.onLeader(func(l *testReplica) error {
 		if err := admit(l, 2, "Ann:ab"); err == nil {
 			t.Error("the new leader has merged two units")
-		} else if !errors.Is(err, tags.ErrRegrouped) {
+		} else if !errors.Is(err, persons.Regrouped) {
 			return err
 		}
 		return admit(l, 3, "Ann:a", "Bob:bc")

@@ -4,25 +4,29 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
-	"slices"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/dp/domain"
+	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/data/tags"
+	"github.com/dploda/dploda/internal/inputs/persons"
 )
 
-// Withdraw records, under a random id, that no step may read the person with these ascending tags any more. The same
-// id again changes nothing.
-func (s *Store) Withdraw(ctx context.Context, id [16]byte, name string, person []tags.Tag) error {
-	if err := errors.Join(s.RequireLogVersion(), s.KeyTags(ctx)); err != nil {
+// ErrWithdrawnSince ends a run that has opened its images before somebody withdrew.
+var ErrWithdrawnSince = errors.New("a person has withdrawn since the images were opened: start the run again, which leaves that person out")
+
+// Withdraw records that no step may read a person any more. The same withdrawal again changes nothing.
+func (s *Store) Withdraw(ctx context.Context, w tags.Withdrawal) error {
+	if err := s.RequireLogVersion(); err != nil {
+		return err
+	}
+	if err := s.KeyTags(ctx); err != nil {
 		return err
 	}
 	store, err := tags.Open(s.stateDir, 1)
 	if err != nil {
 		return err
 	}
-	family, _ := domain.SplitCohort(name)
-	path, content := tags.WithdrawalPath(id), store.EncodeWithdrawal(id, family, person)
+	path, content := store.EncodeWithdrawal(w)
 	if !s.ledger.single {
 		_, err := s.Agree(ctx, path, func() ([]byte, error) { return content, nil })
 		return err
@@ -34,36 +38,58 @@ func (s *Store) Withdraw(ctx context.Context, id [16]byte, name string, person [
 	return checkpoint.WriteFile(path, content)
 }
 
-// Withdrawn is tags.Withdrawn for the domain of a cohort, after this replica has fetched the withdrawals that it lacks.
-func (s *Store) Withdrawn(ctx context.Context, name string) (tags.People, *tags.Store, error) {
+// Withdrawals counts those that a cluster's log names. It is 0 on one machine, where none is recorded while a run has the
+// ledger.
+func (s *Store) Withdrawals() int {
+	if s.ledger.single {
+		return 0
+	}
+	n := 0
+	for _, a := range s.Jobs().Agreed {
+		if tags.IsWithdrawal(a.Path) {
+			n++
+		}
+	}
+	return n
+}
+
+// fetchWithdrawals fetches those that this replica lacks.
+func (s *Store) fetchWithdrawals(ctx context.Context) error {
 	for _, a := range s.Jobs().Agreed {
 		if !tags.IsWithdrawal(a.Path) {
 			continue
 		}
 		if _, err := s.private(ctx, a.Path, a.Hash); err != nil {
-			return nil, nil, err
-		}
-		if err := s.shareTags(ctx); err != nil {
-			return nil, nil, err
+			return err
 		}
 	}
-	family, _ := domain.SplitCohort(name)
-	return tags.Withdrawn(s.stateDir, family)
+	return nil
 }
 
-// refuseWithdrawn refuses a run that would read somebody who has withdrawn. A run leaves those units out when it opens
-// its images, so this catches a withdrawal since then, and images that are declared public.
-func (c *Coordinator) refuseWithdrawn(ctx context.Context) error {
-	people, store, err := c.store.Withdrawn(ctx, c.opt.Run.Domain)
-	if len(people) == 0 || c.opt.Run.Units == nil || err != nil {
+// refuseWithdrawn refuses an admitted run that would read somebody who has withdrawn. A run leaves those units out when
+// it opens its images, so this catches a withdrawal since then.
+func (c *Coordinator) refuseWithdrawn(ctx context.Context, admitted ledger.Admit) error {
+	paths, err := tags.Withdrawals(c.opt.StateDir)
+	if err != nil || len(paths)+c.store.Withdrawals() == 0 {
 		return err
 	}
-	units, err := c.opt.Run.Units(store.Key(), true)
-	switch {
-	case err != nil || !slices.ContainsFunc(units, people.Has):
+	register, store, err := c.store.Register(ctx)
+	if err != nil {
 		return err
-	case c.opt.Run.Public:
-		return store.Overlap(errors.New("images that are declared public (data.public) are of a person who has withdrawn; take them out"), people.Sorted())
 	}
-	return errors.New("a person has withdrawn since the images were opened: start the run again, which leaves that person out")
+	run, err := c.candidate(admitted, store, false)
+	if err != nil {
+		return err
+	}
+	verdict, _ := persons.Decide(register, run)
+	return refusalOf(verdict, run, store)
+}
+
+// refuseStale refuses a charge on a cluster once somebody has withdrawn whom the run was not checked against. So no
+// leader releases a step on images that it opened before, however late it learns of the withdrawal.
+func (c *Coordinator) refuseStale() error {
+	if !c.opt.Run.Public && c.store.Withdrawals() != c.withdrawals {
+		return ErrWithdrawnSince
+	}
+	return nil
 }

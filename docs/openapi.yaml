@@ -611,9 +611,10 @@ components:
 
     WithdrawnPerson:
       type: object
-      required: [id, tags]
+      required: [tags]
       properties:
-        id: {type: string, description: 32 random hexadecimal digits}
+        id: {type: string, description: "32 hexadecimal digits, which have no effect"}
+        after: {type: integer, description: "the number of runs on private images after which the names were the person's; by default all so far"}
         tags: {type: string, contentEncoding: base64, description: "the keyed hashes of the person's names and images, 16 bytes each"}
 
     TokenRequest:

@@ -21,6 +21,7 @@ import (
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/replica/jobs"
 	"github.com/dploda/dploda/internal/replica/peer"
@@ -204,12 +205,12 @@ func (r *fakeReplica) Ledger() []byte {
 	return ledger.Export(r.ledger.Events())
 }
 
-func (*fakeReplica) Began(jobs.ID, jobs.Hash) bool                                        { return false }
-func (r *fakeReplica) Register(context.Context, api.NewDomain) error                      { return nil }
-func (r *fakeReplica) Revise(context.Context, string, api.Revision) error                 { return nil }
-func (r *fakeReplica) WithdrawPerson(context.Context, [16]byte, string, [][16]byte) error { return nil }
-func (r *fakeReplica) CloseRun(context.Context, string) error                             { return nil }
-func (r *fakeReplica) TransferLeadership(context.Context, string) error                   { return nil }
+func (*fakeReplica) Began(jobs.ID, jobs.Hash) bool                           { return false }
+func (r *fakeReplica) Register(context.Context, api.NewDomain) error         { return nil }
+func (r *fakeReplica) Revise(context.Context, string, api.Revision) error    { return nil }
+func (r *fakeReplica) WithdrawPerson(context.Context, tags.Withdrawal) error { return nil }
+func (r *fakeReplica) CloseRun(context.Context, string) error                { return nil }
+func (r *fakeReplica) TransferLeadership(context.Context, string) error      { return nil }
 func (r *fakeReplica) Certify(worker string, key ed25519.PublicKey) (certs.Grant, error) {
 	return r.enroller.Admit(key, worker)
 }

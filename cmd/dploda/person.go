@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -10,30 +11,84 @@ import (
 	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/inputs/persons"
 	"github.com/dploda/dploda/internal/run/statedir"
 )
 
 func newDomainLookup() *cobra.Command {
-	return personCommand(false, &cobra.Command{
+	return personCommand(nil, &cobra.Command{
 		Use:   "lookup NAME [--id ID] [IMAGE...]",
 		Short: "Say which runs have read a person, and at what ε in all",
-		Long: `lookup finds one person by an id, by images (files or folders), or by both. It spends nothing, and
-what it prints is for the owner alone. For a cluster, give it on a coordinator's machine.`,
+		Long: `lookup finds one person by an id, by images (files, folders, or paths of erased files), or by both. It
+spends nothing, and what it prints is for the owner alone. For a cluster, give it on a coordinator's machine.`,
 	})
+}
+
+// consentFlags are what the owner confirms of a withdrawal.
+type consentFlags struct {
+	units     int
+	unread    bool
+	namesakes string
 }
 
 func newDomainWithdraw() *cobra.Command {
-	return personCommand(true, &cobra.Command{
+	var f consentFlags
+	cmd := personCommand(&f, &cobra.Command{
 		Use:   "withdraw NAME [--id ID] [IMAGE...]",
 		Short: "Keep a person out of all further runs",
 		Long: `withdraw finds one person as lookup does. Later runs leave that person out, and an unfinished one goes
-on without. No share and no ledger shows it. Shares that exist do not change. Stop any run first, and
-erase the person's files afterwards.`,
+on without. No share and no ledger shows it, and nothing takes it back. Shares that exist do not change.
+On one machine, stop any run first. If it is unclear who is meant, withdraw fails and says what to add.`,
 	})
+	cmd.Flags().IntVar(&f.units, "units", 0, "confirms that this many units are one person")
+	cmd.Flags().BoolVar(&f.unread, "unread", false, "confirms that no run has read the person yet")
+	cmd.Flags().StringVar(&f.namesakes, "namesakes", "", "who has the same id in other data domains: same, or others")
+	return cmd
 }
 
-// personCommand completes a command that looks a person up, and may then withdraw that person.
-func personCommand(withdraw bool, cmd *cobra.Command) *cobra.Command {
+func (f consentFlags) withdraw(p *statedir.Person, record func(tags.Withdrawal) error) error {
+	consent := persons.Consent{Units: f.units, Unread: f.unread}
+	switch f.namesakes {
+	case "":
+	case "same":
+		consent.Namesakes = persons.SamePerson
+	case "others":
+		consent.Namesakes = persons.OtherPersons
+	default:
+		return terminal.Usage(fmt.Errorf("--namesakes must be same or others, not %q", f.namesakes))
+	}
+	return p.Withdraw(consent, record)
+}
+
+// adviseOnPerson adds the way on to an error that says that it is unclear who is meant.
+func adviseOnPerson(err error) error {
+	if passed, ok := errors.AsType[*persons.PassedOn](err); ok {
+		var options []string
+		for _, run := range passed.Runs {
+			options = append(options, "--as-in "+run.String())
+		}
+		return terminal.Usage(fmt.Errorf("%w: give the person's images or, oldest run first, one of\n  %s", err, strings.Join(options, "\n  ")))
+	}
+	doubt, ok := errors.AsType[*persons.Doubtful](err)
+	if !ok {
+		return err
+	}
+	var advice string
+	switch doubt.Doubt {
+	case persons.Nobody:
+		advice = "Give the id alone and as the runs have read it, with one --id for each, or give the very files. If the person is new, add --unread"
+	case persons.NoID:
+		advice = "If a run has read the person, give the --id. If the person is new, give the --id and --unread"
+	case persons.Many:
+		advice = fmt.Sprintf("Withdraw one person at a time. If all of them are one person, add --units %d", doubt.Units)
+	case persons.HasNamesake:
+		advice = "If that is this person, add --namesakes same, or withdraw the person there first. If not, add --namesakes others"
+	}
+	return terminal.Usage(fmt.Errorf("nothing was withdrawn: %w. %s", err, advice))
+}
+
+// personCommand completes a command that looks a person up, and withdraws that person unless withdraw is nil.
+func personCommand(withdraw *consentFlags, cmd *cobra.Command) *cobra.Command {
 	var f siteFlags
 	var q statedir.Query
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
@@ -45,13 +100,13 @@ func personCommand(withdraw bool, cmd *cobra.Command) *cobra.Command {
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		q.Domain, q.Images = args[0], args[1:]
-		answer := func(events [][]byte, dir string, record func([16]byte, []tags.Tag) error) error {
+		answer := func(events [][]byte, dir string, record func(tags.Withdrawal) error) error {
 			p, err := statedir.LookUp(events, dir, q)
-			if err == nil && withdraw {
-				err = p.Withdraw(record)
+			if err == nil && withdraw != nil {
+				err = withdraw.withdraw(p, record)
 			}
 			if err != nil {
-				return err
+				return adviseOnPerson(err)
 			}
 			return f.show(cmd, p, p.Text())
 		}
@@ -72,7 +127,7 @@ func personCommand(withdraw bool, cmd *cobra.Command) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return answer(events, dir, func(id [16]byte, person []tags.Tag) error { return c.WithdrawPerson(ctx, q.Domain, id, person) })
+			return answer(events, dir, func(w tags.Withdrawal) error { return c.WithdrawPerson(ctx, w) })
 		}); there {
 			return err
 		}
@@ -80,10 +135,11 @@ func personCommand(withdraw bool, cmd *cobra.Command) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return answer(events, dir, func(id [16]byte, person []tags.Tag) error { return statedir.Withdraw(ctx, dir, id, q.Domain, person) })
+		return answer(events, dir, func(w tags.Withdrawal) error { return statedir.Withdraw(ctx, dir, w) })
 	}
 	f.clusterFlags.register(cmd)
 	cmd.Flags().StringVar(&f.state, "state", "", "the site's state folder or, with --cluster, a coordinator's (default $XDG_STATE_HOME/dploda)")
 	cmd.Flags().StringArrayVar(&q.IDs, "id", nil, "the name that the data give the person's unit; repeat it if there are several")
+	cmd.Flags().StringVar(&q.AsIn, "as-in", "", "the run whose ids and paths are meant, if they were numbered anew between runs")
 	return cmd
 }

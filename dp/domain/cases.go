@@ -1,7 +1,6 @@
 package domain
 
 import (
-	"math"
 	"slices"
 
 	"github.com/dploda/dploda/dp/account"
@@ -45,23 +44,6 @@ func SpentCases(r ledger.RunView) Cases {
 		}
 	}
 	return casesOf(charged, Spent(r))
-}
-
-// SpentOn returns what some runs were charged for one person, who is units[i] units of runs[i]. Of several units, any
-// may be sampled, and all may be in one part.
-func SpentOn(runs []ledger.RunView, units []int) Cases {
-	all := Cases{nil}
-	for i, r := range runs {
-		own := SpentCases(r)
-		if k := float64(units[i]); k > 1 {
-			own = Cases{Spent(r)}
-			for j, e := range own[0] {
-				own[0][j].SampleRate, own[0][j].NoiseMultiplier = 1-math.Pow(1-e.SampleRate, k), e.NoiseMultiplier/k
-			}
-		}
-		all = all.and(own)
-	}
-	return all
 }
 
 // maxCases bounds the accountant's work. Stored ledgers are verified by it, so it must never fall.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/data/tags"
+	"github.com/dploda/dploda/internal/inputs/persons"
 	"github.com/dploda/dploda/internal/replica/jobs"
 	"github.com/dploda/dploda/internal/run/evaluate/retrain"
 	"github.com/dploda/dploda/internal/run/statedir"
@@ -90,9 +91,7 @@ func TestAJobThatLacksAnImageGoesOnOnceThatIsWithdrawn(t *testing.T) {
 	withdraw := func(file string) {
 		name := must(ledger.Verify(events())).Domains[0].Register.Domain
 		p := must(statedir.LookUp(events(), c1.State, statedir.Query{Domain: name, Images: []string{file}}))
-		err := p.Withdraw(func(id [16]byte, person []tags.Tag) error {
-			return s.client.WithdrawPerson(t.Context(), name, id, person)
-		})
+		err := p.Withdraw(persons.Consent{}, func(w tags.Withdrawal) error { return s.client.WithdrawPerson(t.Context(), w) })
 		if err != nil || len(p.Runs) != 1 {
 			t.Fatal(p.Text(), err)
 		}
@@ -116,7 +115,16 @@ func TestAJobThatLacksAnImageGoesOnOnceThatIsWithdrawn(t *testing.T) {
 		return s.status().Leader == "c2"
 	})
 	must(s.client.Start(t.Context(), id))
-	goesOn(released)
+	released = goesOn(released)
+
+	// A job that runs reads its images anew by itself, for no step is charged until it has.
+	must(s.client.Start(t.Context(), id))
+	s.eventually("the job runs", func() bool {
+		p := s.status().Job
+		return p != nil && p.Stage == "finetune" && p.Done > released+1
+	})
+	withdraw(filepath.Join(images, "train/dark/5.png"))
+	goesOn(must(ledger.Verify(events())).Runs[0].Phases[0].Commits + 1)
 }
 
 func TestANewWorkerJoinsAJobWhoseFolderHasGrownMeanwhile(t *testing.T) {

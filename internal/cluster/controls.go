@@ -6,6 +6,7 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/replica/jobs"
 	"github.com/dploda/dploda/internal/run/crew"
 	"github.com/dploda/dploda/internal/run/statedir"
@@ -71,22 +72,22 @@ func (c *controls) Revise(ctx context.Context, name string, r api.Revision) erro
 	})
 }
 
-// WithdrawPerson implements api.Cluster. A run learns of withdrawals when its job begins or starts again.
-func (c *controls) WithdrawPerson(ctx context.Context, id [16]byte, name string, person [][16]byte) error {
+// WithdrawPerson implements api.Cluster. From then on the running job is charged no step until it has read its images
+// anew, which every coordinator's scheduler has it do.
+func (c *controls) WithdrawPerson(ctx context.Context, w tags.Withdrawal) error {
 	return c.asLeader(ctx, func() error {
-		if _, known := c.store.View().Domain(name); !known {
-			return api.Refused{Err: fmt.Errorf("data domain %q is not registered in the cluster's ledger", name)}
+		view := c.store.View()
+		if _, known := view.Domain(w.Domain); !known {
+			return api.Refused{Err: fmt.Errorf("data domain %q is not registered in the cluster's ledger", w.Domain)}
 		}
-		if err := c.store.Withdraw(ctx, id, name, person); err != nil {
-			return err
+		if w.After == 0 {
+			for _, r := range view.Runs {
+				if r.Admit.Version != (ledger.VersionID{}) {
+					w.After++
+				}
+			}
 		}
-		view := c.store.Jobs()
-		j, _ := view.Job(view.Running)
-		if run, _ := c.store.View().Run(ledger.RunID(j.Run)); j.Kind != jobs.Run || j.Public || len(run.Phases) > 0 && run.Ended() {
-			return nil
-		}
-		return api.Refused{Err: fmt.Errorf("the withdrawal is recorded, but job %s runs, and reads its images as they were: "+
-			"give 'dploda stop %[1]s' and 'dploda start %[1]s'", j.Job.Short())}
+		return c.store.Withdraw(ctx, w)
 	})
 }
 

@@ -95,7 +95,8 @@ func (s *scheduler) beginNext(view jobs.View) error {
 	return err
 }
 
-// runJob makes one attempt at a job, which lasts until it fails here or some coordinator finishes it.
+// runJob makes one attempt at a job, which lasts until it fails here or some coordinator finishes it. An
+// attempt at a run on private images also ends when somebody withdraws, and the next one leaves that person out.
 func (s *scheduler) runJob(parent context.Context, j jobs.Job) {
 	ctx, cancel := context.WithCancel(parent)
 	var watching sync.WaitGroup
@@ -106,9 +107,11 @@ func (s *scheduler) runJob(parent context.Context, j jobs.Job) {
 		}
 		cancel()
 	}()
+	withdrawals := s.store.Withdrawals()
+	outdated := func() bool { return j.Kind == jobs.Run && !j.Public && s.store.Withdrawals() != withdrawals }
 	watching.Go(func() {
 		defer cancel()
-		s.waitForJob(ctx, j.Job, func(now jobs.Job) bool { return now.State == jobs.Stopping && s.leads() })
+		s.waitForJob(ctx, j.Job, func(now jobs.Job) bool { return now.State == jobs.Stopping && s.leads() || outdated() })
 	})
 
 	s.log.Info("job", "id", j.Job.Short(), "name", j.Name)
@@ -128,6 +131,8 @@ func (s *scheduler) runJob(parent context.Context, j jobs.Job) {
 	case parent.Err() != nil || s.store.Jobs().Over(j.Job):
 	case err == nil:
 		s.endJob(parent, j.Job, jobs.Complete, summary)
+	case outdated():
+		s.fleets.renew() // its workers hold the images as they were
 	case ctx.Err() != nil:
 		s.endJob(parent, j.Job, jobs.Stopped, "it goes on from its last checkpoint with 'dploda start'")
 	default:

@@ -343,8 +343,8 @@ class Store:
         apart = max(abs(old - new) for old, new in zip(probabilities(was), probabilities(now), strict=True))
         require(apart <= float(limit), f"a probability differs by {apart:.3f}")
 
-    def lookups(self, when: str, flags: str) -> None:
-        """Fails unless each stored lookup gives the same runs. If steps were taken later, ε may have risen."""
+    def lookups(self, flags: str) -> None:
+        """Fails unless each stored lookup gives the same runs, and for one unit a proved ε between what was spent and the budget."""
         stored = sorted(self.folder.glob("recorded/lookups/*.json"))
         require(stored, "no lookup is stored")
         for file in stored:
@@ -353,9 +353,8 @@ class Store:
             now = json.loads(self.stdout)
             runs = [pick(run, ("run", "cohort", "units")) for run in was["runs"]]
             compare(pick(was, ("withdrawn", "epsilon_budget", "delta")) | {"runs": runs}, now, file.name)
-            if when == "same":
-                compare(pick(was, ("epsilon_spent",)), now, file.name)
-            require(now["epsilon_spent"] >= was["epsilon_spent"] * (1 - 1e-4), f"{file.name}: ε has fallen")
+            if was["epsilon_budget"] is not None:
+                require(was["epsilon_spent"] * (1 - 1e-4) <= now["epsilon_spent"] <= was["epsilon_budget"], f"{file.name}: ε is {now['epsilon_spent']}")
 
     def complete(self, state: str, out: str) -> None:
         """Fails unless the run has all its steps, within its budget, and no committed step was charged again."""

@@ -18,6 +18,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/replica/jobs"
 	"github.com/dploda/dploda/internal/replica/peer"
@@ -262,8 +263,8 @@ func (f *fake) Revise(_ context.Context, name string, r Revision) error {
 	return f.call("revise %s %v", name, r)
 }
 
-func (f *fake) WithdrawPerson(_ context.Context, _ [16]byte, name string, person [][16]byte) error {
-	return f.call("withdraw %d from %s", len(person), name)
+func (f *fake) WithdrawPerson(_ context.Context, w tags.Withdrawal) error {
+	return f.call("withdraw %d from %s", len(w.Tags), w.Domain)
 }
 
 func (f *fake) CloseRun(_ context.Context, run string) error { return f.call("close %s", run) }

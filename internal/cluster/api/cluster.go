@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/replica/jobs"
 )
@@ -57,7 +58,7 @@ type Cluster interface {
 	Revise(ctx context.Context, name string, r Revision) error
 	CloseRun(ctx context.Context, run string) error
 	// WithdrawPerson records a withdrawal; it may be asked for again.
-	WithdrawPerson(ctx context.Context, id [16]byte, name string, person [][16]byte) error
+	WithdrawPerson(ctx context.Context, w tags.Withdrawal) error
 	// AddReplica makes a coordinator a replica, one at a time.
 	AddReplica(ctx context.Context, r NewReplica) error
 	// RemoveReplica takes a replica out, for ever: it comes back under a new id.

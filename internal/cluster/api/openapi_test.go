@@ -259,7 +259,7 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		{operator, "POST /v1/leader/transfer", "", TransferRequest{}},
 		{operator, "POST /v1/domains", "", NewDomain{Name: "d", Epsilon: 1, Delta: 1e-5, Unit: "image", Adjacency: "add-remove"}},
 		{operator, "POST /v1/domains/{name}", "d", Revision{Epsilon: 2, Reason: "more"}},
-		{operator, "POST /v1/domains/{name}/withdrawals", "d", WithdrawnPerson{jobs.ID{1}, []byte("a tag of sixteen")}},
+		{operator, "POST /v1/domains/{name}/withdrawals", "d", WithdrawnPerson{jobs.ID{1}, []byte("a tag of sixteen"), 1}},
 		{operator, "GET /v1/ledger", "", nil},
 		{operator, "POST /v1/ledger/{run}/close", "r", nil},
 		{operator, "POST /v1/tokens", "", TokenRequest{Token: TokenHash(token.Secret[:]), Valid: 60}},

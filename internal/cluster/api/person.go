@@ -15,17 +15,19 @@ import (
 
 // WithdrawnPerson keeps a person out of all further steps.
 type WithdrawnPerson struct {
-	ID   jobs.ID `json:"id"`   // random
-	Tags []byte  `json:"tags"` // of the person's names and images, one after another
+	ID   jobs.ID `json:"id,omitzero"` // has no effect, since equal withdrawals are one
+	Tags []byte  `json:"tags"`        // of the person's names and images, one after another
+	// After is tags.Withdrawal.After; 0 stands for all runs so far.
+	After int `json:"after,omitempty"`
 }
 
-// WithdrawPerson records a withdrawal from a data domain.
-func (c *Client) WithdrawPerson(ctx context.Context, name string, id [16]byte, person []tags.Tag) error {
-	q := WithdrawnPerson{ID: id}
-	for _, tag := range person {
+// WithdrawPerson records a withdrawal. Once it returns, no job reads that person.
+func (c *Client) WithdrawPerson(ctx context.Context, w tags.Withdrawal) error {
+	q := WithdrawnPerson{After: w.After}
+	for _, tag := range w.Tags {
 		q.Tags = append(q.Tags, tag[:]...)
 	}
-	return c.call(ctx, http.MethodPost, "/v1/domains/"+url.PathEscape(name)+"/withdrawals", q, &struct{}{})
+	return c.call(ctx, http.MethodPost, "/v1/domains/"+url.PathEscape(w.Domain)+"/withdrawals", q, &struct{}{})
 }
 
 func (h *handler) withdrawPerson(r *http.Request, _ certs.Peer, q WithdrawnPerson) (any, error) {
@@ -36,5 +38,9 @@ func (h *handler) withdrawPerson(r *http.Request, _ certs.Peer, q WithdrawnPerso
 		}
 		person = append(person, tags.Tag(tag))
 	}
-	return struct{}{}, h.Cluster.WithdrawPerson(r.Context(), q.ID, r.PathValue("name"), tags.Merge(person))
+	if person == nil || q.After < 0 {
+		return nil, Refused{Err: errors.New("a withdrawal must have a tag, and follow no negative number of runs")}
+	}
+	w := tags.Withdrawal{Domain: r.PathValue("name"), Tags: tags.Merge(person), After: q.After}
+	return struct{}{}, h.Cluster.WithdrawPerson(r.Context(), w)
 }

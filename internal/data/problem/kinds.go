@@ -140,6 +140,8 @@ var (
 	WillBeNoise     = kind("a run will stop, since the noise exceeds what the images can teach: take a larger ε, or skip the check called noise", "epsilon", "skip_checks")
 	UnclearCohort   = kind("the folder has lost or changed earlier units, or has only a few new ones: say which cohort the run reads", "cohort")
 	SharedImage     = kind("units of two cohorts share an image, such as a test card: remove it, or give one person one name", "ignore")
+	UnclearPerson   = kind("it is unclear whether a unit is an earlier person, or one who has withdrawn: give it another id, or take it out", "ignore")
+	OtherDomain     = kind("some of the images belong to another data domain: charge the run to that one, or take them out", "name", "ignore")
 	Regrouped       = kind("the images are grouped into other units than in an earlier run: group them as that run did", "unit_folder", "unit_column")
 	OtherAppearance = kind("the synthetic images would not make one data set with an earlier cohort's: declare its settings", "size", "channels", "window")
 	UnclearScore    = kind("the score cannot use the folder's test images, or a few units would decide whether it does: say on which images it is taken", "score_on")

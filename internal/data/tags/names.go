@@ -18,6 +18,13 @@ func OfName(key []byte, name string) Tag {
 	return Tag(mac.Sum(slices.Clone(namePrefix)))
 }
 
+// OfPath returns the tag of an image's path within its data folder, by which an erased image can be named.
+func OfPath(key []byte, path string) Tag {
+	mac := hmac.New(sha256.New, key)
+	mac.Write([]byte("dploda image path\x00" + path))
+	return Tag(mac.Sum(nil))
+}
+
 // Merge returns the tags of all lists in ascending order.
 func Merge(lists ...[]Tag) []Tag {
 	all := slices.Concat(lists...)

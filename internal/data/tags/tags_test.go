@@ -171,7 +171,11 @@ func TestPreparedTags(t *testing.T) {
 
 func FuzzDecode(f *testing.F) {
 	key, version := bytes.Repeat([]byte{1}, 32), [16]byte{5}
-	for _, r := range []Record{{Tags: small(1, 2, 2)}, NewRecord(unitsOf("ann:a_ b"), []byte("settings"))} {
+	units := []Unit{
+		{Name: OfName(key, "ann"), CountsOnce: true, Images: []Image{{Stored: Tag{1}, Path: Tag{2}, Likenesses: small(3)}, {Stored: Tag{4}, Flat: true}}},
+		{Unread: true, Conflicting: true, Images: []Image{{Stored: Tag{5}, PassedOver: true}}},
+	}
+	for _, r := range []Record{{Tags: small(1, 2, 2), Partial: true}, NewRecord(units, []byte("settings"))} {
 		whole := encode(key, version, r)
 		if got, err := decode(key, version, whole); err != nil || !cmp.Equal(got, r, cmpopts.EquateEmpty()) {
 			f.Errorf("%v is read as %v: %v", r, got, err)
@@ -194,11 +198,12 @@ func FuzzDecode(f *testing.F) {
 // one image more is in it.
 func TestLengthsTellNoCount(t *testing.T) {
 	length := func(images int) int {
-		return len(encode(make([]byte, 32), [16]byte{}, NewRecord(unitsOf(strings.Repeat("a ", images)), nil)))
+		units := slices.Repeat([]Unit{{Images: []Image{{Stored: Tag{1}, Path: Tag{2}}}}}, images)
+		return len(encode(make([]byte, 32), [16]byte{}, NewRecord(units, nil)))
 	}
 	for _, images := range []int{0, 1, 300, 3600} {
-		if length(images) != block || length(images+4096) != 2*block {
-			t.Errorf("the tags of %d images take %d bytes, of 4,096 more %d", images, length(images), length(images+4096))
+		if length(images) != block || length(images+3640) != 2*block {
+			t.Errorf("the tags of %d images take %d bytes, of 3,640 more %d", images, length(images), length(images+3640))
 		}
 	}
 }

@@ -20,7 +20,7 @@ import (
 
 // LogVersion is the newest version of a cluster's log that this program reads and writes. A release
 // raises it if the release before it would misread any of its entries, configs or results.
-const LogVersion = 4
+const LogVersion = 5
 
 // A Handshake is what two coordinators tell each other on a raft connection, before any of the log passes.
 type Handshake struct {

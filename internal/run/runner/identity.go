@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/format/rundir"
@@ -68,58 +67,75 @@ func draftIdentity(resolved *runplan.Plan, data *rundata.Data) *rundir.Identity 
 // withdrawn. It returns nil if another of the run's images is gone or changed.
 func asBegun(s *session, id *rundir.Identity, source rundata.Source, data *rundata.Data) (*rundata.Data, error) {
 	begun := data.AsBegun(id)
-	if begun == nil {
-		key, record := recordOf(s, id)
-		if id.Inventory != nil {
-			return s.withdrawn.Remaining(source, data, id, record)
-		}
-		if key != nil {
-			begun = data.AsTagged(id, key, record.Tags)
-		}
-	}
-	if begun == nil || !source.Reader.Begun { // readImages has left a new run's people out
+	if begun != nil && !source.Reader.Begun { // readImages has left a new run's people out
 		return begun, nil
 	}
-	begun, _, err := s.withdrawn.LeaveOut(source, begun)
-	return begun, err
+	if begun == nil && data.Whole != nil { // somebody has withdrawn between the run's identity and its admission
+		begun = data.Whole.AsBegun(id)
+	}
+	if begun == nil && id.Inventory != nil {
+		return s.withdrawn.Remaining(source, data.WithoutAdded(id), id.RunID)
+	}
+	if begun == nil {
+		begun = asTagged(s, id, data)
+	}
+	if begun == nil {
+		return nil, nil
+	}
+	return s.withdrawn.LeaveOut(source, begun, id.RunID)
 }
 
-// recordOf returns what the state folder keeps of a run's images, and the key of those tags; nil if it has nothing.
-func recordOf(s *session, id *rundir.Identity) ([]byte, tags.Record) {
+// asTagged is rundata.Data.AsTagged with what the state folder keeps of the run's images; nil if it has nothing.
+func asTagged(s *session, id *rundir.Identity, data *rundata.Data) *rundata.Data {
 	run, known := s.exec.intake.recorded(id)
 	state, err := s.opts.stateDir(s.Spec)
 	if !known || err != nil {
-		return nil, tags.Record{}
+		return nil
 	}
-	stored, err := statedir.ReadTags(state, []ledger.VersionID{run.Admit.Version})
+	store, err := tags.Open(state, 1)
 	if err != nil {
-		return nil, tags.Record{}
+		return nil
 	}
-	return stored.Key, stored.Of[run.Admit.Version]
+	record, err := store.Peek(run.Admit.Version)
+	if err != nil {
+		return nil
+	}
+	return data.AsTagged(id, store.Key(), record.Tags)
 }
 
-// withdrawnFrom returns the people who have withdrawn from the run's data domain.
-func withdrawnFrom(ctx context.Context, s *session) (w rundata.Withdrawn, err error) {
+// withdrawnFrom returns the register of the run's ledger, if anybody has withdrawn there.
+func withdrawnFrom(ctx context.Context, s *session) (rundata.Withdrawn, error) {
 	if s.Spec.Data.Public {
-		return w, nil
+		return rundata.Withdrawn{}, nil
 	}
 	if s.opts.Replica != nil {
-		w.People, w.Store, err = s.opts.Replica.Store().Withdrawn(ctx, s.Spec.Privacy.Domain)
-		return w, err
+		store := s.opts.Replica.Store()
+		if store.Withdrawals() == 0 {
+			return rundata.Withdrawn{}, nil
+		}
+		register, key, err := store.Register(ctx)
+		return rundata.Withdrawn{Register: register, Store: key}, err
 	}
 	state, err := s.opts.stateDir(s.Spec)
-	if err == nil {
-		family, _ := domain.SplitCohort(s.Spec.Privacy.Domain)
-		w.People, w.Store, err = tags.Withdrawn(state, family)
+	if err != nil {
+		return rundata.Withdrawn{}, err
 	}
-	return w, err
+	paths, err := tags.Withdrawals(state)
+	if paths == nil || err != nil {
+		return rundata.Withdrawn{}, err
+	}
+	known, err := statedir.ReadOwnRegister(state)
+	if err != nil {
+		return rundata.Withdrawn{}, err
+	}
+	return rundata.Withdrawn{Register: known.Register, Store: known.Store}, nil
 }
 
 // workersKey returns the key of the job's fingerprints. It changes when the run loses a unit, so that no worker
 // recalls the images that it held before.
 func (p *prepared) workersKey() []byte {
 	id := p.identity
-	if len(p.withdrawn.People) == 0 || p.data.Match(id) {
+	if p.withdrawn.Nobody() || p.data.Match(id) {
 		return id.DataKey
 	}
 	key := sha256.Sum256(slices.Concat(id.DataKey, p.data.Train.Fingerprint(id.DataKey), p.data.Scored.Fingerprint(id.DataKey)))

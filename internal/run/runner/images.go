@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/format/terminal"
@@ -84,7 +85,7 @@ func readImages(s *session, source rundata.Source) (data *rundata.Data, test dat
 		return nil, nil, err
 	}
 	if !source.Reader.Begun {
-		if data, _, err = s.withdrawn.LeaveOut(source, data); err != nil {
+		if data, err = s.withdrawn.LeaveOut(source, data, ledger.RunID{}); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -143,9 +143,7 @@ func ledgerIdentity(p *prepared) (coordinator.RunIdentity, error) {
 		Tags:       func(key []byte) ([]tags.Tag, error) { return dataset.Tags(key, p.allImages()...) },
 		Likenesses: func(key []byte) ([]tags.Tag, error) { return dataset.Likenesses(key, p.allImages()...) },
 		Units: func(key []byte, likenesses bool) ([]tags.Unit, error) {
-			units, err := p.source.Reader.TagUnits(p.Spec.Data, p.opts.Data, key, likenesses, p.allImages()...)
-			p.data.MarkConflicting(units)
-			return units, err
+			return p.source.TagUnits(p.data, key, likenesses)
 		},
 	}, nil
 }

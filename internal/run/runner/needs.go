@@ -38,7 +38,7 @@ func adviseClosing(err error, s *session, id *rundir.Identity) error {
 	}
 	advice := fmt.Sprintf("\nIf the images cannot come back, end the private steps with %s. "+
 		"The run then needs no image: start it again for the model of what it has released. Its share will show that it was closed. "+
-		"So if a person's images were erased, record that with 'dploda domain withdraw' instead: the run then goes on, and shows nothing of it",
+		"So if a person's images were erased, record that with 'dploda domain withdraw' and the person's id or the erased paths instead: the run then goes on, and shows nothing of it",
 		closeCommand(run))
 	private, ok := errors.AsType[*owner.Error](err)
 	if !ok {

@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/inputs/persons"
 	"github.com/dploda/dploda/internal/run/setup/admission"
 	"github.com/dploda/dploda/internal/run/statedir"
 	"github.com/dploda/dploda/model/denoiser"
@@ -93,7 +94,7 @@ func TestALaterRunIsHeldToTheFirstOnesRecord(t *testing.T) {
 	spec.Finetune.Batch = 6
 	write("b/p99", "card", 0) // p10 of class a
 	write("b/p99", "scan", 10)
-	if err := admitted(); !errors.Is(err, tags.ErrConflictChanged) || !strings.Contains(inputs.ForOwner(err), "a/p10/scan.pgm") {
+	if err := admitted(); !errors.Is(err, persons.Redirected) || !strings.Contains(inputs.ForOwner(err), "a/p10/scan.pgm") {
 		t.Fatalf("with a copy that contradicts a patient: %v", err)
 	}
 	spec.Finetune.Batch = 12

@@ -3,7 +3,6 @@ package runner
 import (
 	"context"
 	"errors"
-	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/inputs/persons"
 	"github.com/dploda/dploda/internal/run/runner/rundata"
 	"github.com/dploda/dploda/internal/run/runner/tasks"
 	"github.com/dploda/dploda/internal/run/statedir"
@@ -28,8 +28,8 @@ func lookUp(t *testing.T, o RunOptions, q statedir.Query) *statedir.Person {
 
 func withdraw(t *testing.T, o RunOptions, q statedir.Query) error {
 	t.Helper()
-	return lookUp(t, o, q).Withdraw(func(id [16]byte, person []tags.Tag) error {
-		return statedir.Withdraw(t.Context(), o.State, id, "tiny", person)
+	return lookUp(t, o, q).Withdraw(persons.Consent{Unread: true}, func(w tags.Withdrawal) error {
+		return statedir.Withdraw(t.Context(), o.State, w)
 	})
 }
 
@@ -79,11 +79,11 @@ func TestAPatientAsksAndWithdraws(t *testing.T) {
 	spent := *report.EpsilonSpent
 	for _, q := range []statedir.Query{byID("p13"), byImages("a/p13/scan.pgm"), byID("p12")} {
 		got := lookUp(t, o, q)
-		if len(got.Runs) != 1 || math.Abs(got.EpsilonSpent-spent) > 1e-9 || got.Budget == nil || got.Withdrawn != (len(q.IDs) > 0 && q.IDs[0] == "p12") {
+		if len(got.Runs) != 1 || *got.EpsilonSpent < spent || *got.EpsilonSpent > spec.Privacy.Epsilon || got.Budget == nil || got.Withdrawn != (len(q.IDs) > 0 && q.IDs[0] == "p12") {
 			t.Errorf("%v, of a run that spent ε %g:\n%s", q, spent, got.Text())
 		}
 	}
-	if got := lookUp(t, o, byID("p13", "p14")); got.EpsilonSpent < 2*spent || got.Budget != nil {
+	if got := lookUp(t, o, byID("p13", "p14")); *got.EpsilonSpent < 1.5*spent || got.Budget != nil {
 		t.Errorf("a person of two units:\n%s", got.Text())
 	}
 	if got := lookUp(t, o, byID("p10")); len(got.Runs) != 0 || !got.Withdrawn {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/format/jsonfile"
@@ -107,7 +108,8 @@ func (f *CheckpointFile) Text() string {
 	for _, n := range f.Notes {
 		fmt.Fprintf(&b, "note: %s\n", n)
 	}
-	b.WriteString("It is private: it holds keyed hashes of the images with their key, and init's lists of them. It holds no run secret.\n")
+	b.WriteString("It is as private as your tables: it holds keyed hashes of the images with their key, " +
+		"and init's lists, which have paths, ids and labels such as diagnoses in the clear. It holds no run secret.\n")
 	return terminal.Harmless(b.String())
 }
 
@@ -117,6 +119,9 @@ func ExportCheckpoint(o CheckpointExport) (*CheckpointFile, error) {
 	l, err := ListCheckpoints(o.State)
 	if err != nil {
 		return nil, err
+	}
+	if err := refuseSuperseded(l.State); err != nil {
+		return nil, err // it lacks what the restored ledger has spent
 	}
 	folder := o.Run
 	if folder == "" && filepath.Base(filepath.Dir(l.State)) == "private" { // demo and test runs keep their state in the run folder
@@ -143,6 +148,11 @@ func ExportCheckpoint(o CheckpointExport) (*CheckpointFile, error) {
 		notes = append(notes, "it lacks the run folder's private/identity.json or config.yaml, which resuming needs: export again, with that folder as --run")
 	}
 	notes = append(notes, packLists(b, l.State)...)
+	b.About.Exported = time.Now().Truncate(time.Minute)
+	b.About.State, err = disk.Abs(l.State)
+	if err != nil {
+		return nil, err
+	}
 	content, err := b.Encode()
 	if err != nil {
 		return nil, err
@@ -287,8 +297,21 @@ func RestoreCheckpoint(o CheckpointRestore) (*Restored, error) {
 				o.Run+", or run with the config that 'dploda run --dry-run' prints in the release that began the run")
 		}
 	}
-	if r.Counted, err = salvage.Restore(b, o.State, lost, o.Reason); err != nil {
+	olders := predecessors(b)
+	r.Notes = append(r.Notes, gatherWithdrawals(b, olders)...)
+	r.Counted, err = salvage.Restore(b, o.State, lost, o.Reason, func(restored ledger.View) error {
+		for _, dir := range olders {
+			if err := refuseBehind(restored, dir); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
 		return nil, err
+	}
+	if b.SiteKey != nil { // else the ledger has only images that are declared public
+		r.Notes = append(r.Notes, succeed(o.State, olders)...)
 	}
 	for _, c := range r.Counted {
 		if c.Run == r.Run && c.Left < c.Lacks {
@@ -312,15 +335,21 @@ func restoreRunFolder(path string, b *salvage.Bundle) error {
 	}
 	defer f.Close()
 	if b.Config != nil {
-		err = f.Reconfigure(b.Config)
+		if err := f.Reconfigure(b.Config); err != nil {
+			return err
+		}
 	}
 	for name, content := range b.Lists {
-		err = cmp.Or(err, f.WriteFile(filepath.Join("private", name), content))
+		if err := f.WriteFile(filepath.Join("private", name), content); err != nil {
+			return err
+		}
 	}
-	if run := b.Run().Admit; err == nil && !run.TestMode { // in test mode the hash covers the seed, which only the run knows
-		err = f.Bind(run.Spec.String())
+	if run := b.Run().Admit; !run.TestMode { // in test mode the hash covers the seed, which only the run knows
+		if err := f.Bind(run.Spec.String()); err != nil {
+			return err
+		}
 	}
-	if err = cmp.Or(err, f.MarkDone(rundir.MarkAdmitted)); err != nil {
+	if err := f.MarkDone(rundir.MarkAdmitted); err != nil {
 		return err
 	}
 	return f.WriteFile(rundir.IdentityFile, b.Identity)

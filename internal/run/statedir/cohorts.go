@@ -1,7 +1,6 @@
 package statedir
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/dploda/dploda/dp/domain"
@@ -10,44 +9,6 @@ import (
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
-
-// ErrTagsElsewhere says that this machine does not know which units a ledger's runs have read.
-var ErrTagsElsewhere = errors.New("this machine does not have the tags of the data domain's images: " +
-	"give the command on a coordinator's machine, or name the ledger's folder with --state")
-
-// Records are what a state folder knows of some versions of data.
-type Records struct {
-	Folder string
-	Key    []byte
-	Of     map[ledger.VersionID]tags.Record
-}
-
-// ReadTags reads the records of some versions of data, from the state folder or, if that
-// is "", from whichever ledger on this machine has them. It writes nothing.
-func ReadTags(state string, versions []ledger.VersionID) (*Records, error) {
-	folders := []string{state}
-	if state == "" {
-		folders = Others{}.folders()
-	}
-	for _, dir := range folders {
-		here := tags.Versions(dir)
-		if slices.ContainsFunc(versions, func(v ledger.VersionID) bool { return !slices.Contains(here, [16]byte(v)) }) {
-			continue
-		}
-		store, err := tags.Open(dir, max(1, len(versions)))
-		if err != nil {
-			return nil, err
-		}
-		all := &Records{dir, store.Key(), map[ledger.VersionID]tags.Record{}}
-		for _, v := range versions {
-			if all.Of[v], err = store.Peek(v); err != nil {
-				return nil, err
-			}
-		}
-		return all, nil
-	}
-	return nil, ErrTagsElsewhere
-}
 
 // DomainWithCohorts is what 'dploda domain show' says of a domain. Its own figures are its first cohort's.
 type DomainWithCohorts struct {
@@ -116,8 +77,13 @@ func Unrecorded(state string, view ledger.View, cohort string) (ids []string) {
 	if len(runs) < 2 {
 		return nil
 	}
+	store, failed := tags.Open(state, 1)
 	for _, r := range runs {
-		if stored, err := ReadTags(state, []ledger.VersionID{r.Admit.Version}); err != nil || stored.Of[r.Admit.Version].Units == nil {
+		var record tags.Record
+		if failed == nil {
+			record, _ = store.Peek(r.Admit.Version) // one that cannot be read tells nothing
+		}
+		if record.Units == nil {
 			ids = append(ids, r.Admit.Run.String())
 		}
 	}

@@ -26,6 +26,9 @@ func ReadLedger(state string) ([][]byte, error) {
 	if err := coordinator.RefuseCarried(dir); err != nil {
 		return nil, err // it would tell of less than was spent
 	}
+	if err := refuseSuperseded(dir); err != nil {
+		return nil, err
+	}
 	return coordinator.ReadLedger(dir)
 }
 

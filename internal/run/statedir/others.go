@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/ledger"
@@ -27,8 +28,8 @@ func ClusterDir() (string, error) {
 }
 
 // Others are the ledgers on this machine other than the one that is about to be used: those in the
-// default state folder, in the default cluster folder, and in the cluster folder that holds
-// $DPLODA_IDENTITY.
+// default state folder, in the default cluster folder, in the cluster folder that holds
+// $DPLODA_IDENTITY, and those that this user has restored.
 type Others struct {
 	State   string      // the folder of the ledger in use; "" for a cluster's, seen from a client
 	Cluster string      // that cluster's name
@@ -46,7 +47,7 @@ func localFolders() (folders []string) {
 	if identity := os.Getenv("DPLODA_IDENTITY"); filepath.Base(identity) == "operator" {
 		folders = append(folders, filepath.Join(identity, "..", "state"))
 	}
-	return slices.Compact(folders)
+	return slices.Compact(append(folders, restoredFolders()...))
 }
 
 // CoordinatorsFolder returns the state folder of a cluster's coordinator on this machine.
@@ -64,15 +65,21 @@ func CoordinatorsFolder(cluster, state string) (string, error) {
 
 func (o Others) folders() []string {
 	return slices.DeleteFunc(localFolders(), func(dir string) bool {
+		if restored, err := os.ReadFile(filepath.Join(dir, supersededFile)); err == nil && sameSite(dir, strings.TrimSpace(string(restored))) {
+			return true // the restored one counts all that this one does, and is the one to name
+		}
 		return o.State != "" && sameSite(o.State, dir) || o.Cluster != "" && clusterOf(dir) == o.Cluster || len(tags.Versions(dir)) == 0
 	})
 }
 
+// siteKeyFile holds the key of the tags in a state folder.
+const siteKeyFile = "site.key"
+
 // sameSite reports whether two folders hold one ledger: its key stays with it when it is
 // replicated, carried or restored.
 func sameSite(a, b string) bool {
-	first, err1 := os.ReadFile(filepath.Join(a, "site.key"))
-	second, err2 := os.ReadFile(filepath.Join(b, "site.key"))
+	first, err1 := os.ReadFile(filepath.Join(a, siteKeyFile))
+	second, err2 := os.ReadFile(filepath.Join(b, siteKeyFile))
 	return err1 == nil && err2 == nil && bytes.Equal(first, second)
 }
 

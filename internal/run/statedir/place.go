@@ -17,7 +17,11 @@ const placeFile = "place"
 // RefuseCopy refuses to spend from a state folder that was copied from another one which is still
 // on this machine: of what the two spend each would count its own part, and a step that was
 // planned before could be noised twice. A copy elsewhere cannot be told from a folder that moved.
+// It also refuses a folder whose ledger was restored into another one.
 func RefuseCopy(dir string) error {
+	if err := refuseSuperseded(dir); err != nil {
+		return err
+	}
 	place, err := disk.ReadAtMost(filepath.Join(dir, placeFile), 1<<16)
 	if err != nil {
 		return nil // a new folder, or one from before places were kept

@@ -87,8 +87,8 @@ func (d *Data) setApart() {
 	}
 }
 
-// MarkConflicting sets tags.Unit.Conflicting in the units of these data.
-func (d *Data) MarkConflicting(units []tags.Unit) {
+// markConflicting sets tags.Unit.Conflicting in the units of these data.
+func (d *Data) markConflicting(units []tags.Unit) {
 	if len(units) == 0 {
 		return
 	}
@@ -103,7 +103,7 @@ func (d *Data) MarkConflicting(units []tags.Unit) {
 		}
 	}
 	for n, u := range units {
-		units[n].Conflicting = slices.ContainsFunc(u.Images, func(i tags.Image) bool { return conflicting[[2]int{i.Set, i.Index}] })
+		units[n].Conflicting = slices.ContainsFunc(u.Images, func(i tags.Image) bool { return !i.PassedOver && conflicting[[2]int{i.Set, i.Index}] })
 	}
 }
 

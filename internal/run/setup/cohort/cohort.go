@@ -1,5 +1,5 @@
 // Package cohort tells which units of a folder earlier runs have read, and chooses those of the next
-// run. It only proposes: a coordinator refuses a run that shares a unit with another cohort.
+// run. It only proposes: a coordinator asks the same register again when it admits the run.
 package cohort
 
 import (
@@ -13,10 +13,10 @@ import (
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/data/problem"
-	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/inputs/persons"
 	"github.com/dploda/dploda/internal/run/statedir"
 )
 
@@ -31,6 +31,7 @@ type Request struct {
 	Reader inputs.Reader
 	Data   config.Data // without a cohort
 	Folder string
+	Scored bool // the run reads the folder's test images too
 }
 
 // Choice is the cohort of a run.
@@ -55,52 +56,60 @@ type EarlierRun struct {
 // therefore never turns one choice into another.
 func Choose(r Request) (*Choice, error) {
 	cohorts := domain.Cohorts(r.Ledger, r.Domain)
-	var versions []ledger.VersionID
-	for _, d := range cohorts {
-		versions = append(versions, d.Versions...)
+	if cohorts == nil && r.Number > 1 {
+		return nil, fmt.Errorf("--cohort %d needs the data domain %s, which is not registered: name it with --name", r.Number, r.Domain)
 	}
 	whole := &Choice{Domain: domain.CohortName(r.Domain, max(r.Number, 1))}
 	next := firstUnused(r.Ledger, r.Domain)
+	hasRead := slices.ContainsFunc(cohorts, func(d ledger.DomainView) bool { return len(d.Versions) > 0 })
+	// Without a choice to make, the folder is only held against the register, where that is at hand.
+	settled := !hasRead || len(cohorts) == 1 && (r.Number == 1 || r.Number == 0 && next == 1)
+	known, err := statedir.ReadRegister(r.Ledger, r.State)
 	switch {
-	case cohorts == nil && r.Number > 1:
-		return nil, fmt.Errorf("--cohort %d needs the data domain %s, which is not registered: name it with --name", r.Number, r.Domain)
-	case versions == nil, len(cohorts) == 1 && (r.Number == 1 || r.Number == 0 && next == 1):
+	case settled && (err != nil || known.Empty()):
 		return whole, nil
-	}
-	stored, err := statedir.ReadTags(r.State, versions)
-	if errors.Is(err, statedir.ErrTagsElsewhere) && r.Number == 0 && len(cohorts) == 1 {
+	case errors.Is(err, statedir.ErrTagsElsewhere) && r.Number == 0 && len(cohorts) == 1:
 		whole.Notes = []string{"to have a run on new units alone offered, give this command on a coordinator's machine"}
 		return whole, nil
+	case err != nil:
+		return nil, err
 	}
+	f, err := openFolder(r, known)
 	if err != nil {
 		return nil, err
 	}
-	c, err := takeCensus(r, cohorts, stored)
-	if err != nil {
-		return nil, err
+	number := r.Number
+	var question error
+	if settled {
+		number = max(number, 1)
+	} else if number == 0 {
+		number, question = f.choose(r, next)
 	}
-	number, question := r.Number, error(nil)
-	if number == 0 {
-		number, question = c.choose(r, next)
-	}
-	if err := c.refuseSharedImages(number); err != nil {
-		return nil, err
+	// The config is published, so whether it has a list must not tell that some unit has returned.
+	listed := !settled && (number > 1 || len(cohorts) > 1)
+	verdict := f.decide(number, func(unit int) bool {
+		return (f.trains(unit) || r.Scored) && (!listed || f.mayJoin(unit, number))
+	})
+	if refusal := verdict.Refusal; refusal != nil && (question == nil || refusal.Reason == persons.OtherDomain) {
+		return nil, f.explain(refusal)
 	}
 	if question != nil {
 		return nil, question
 	}
-	choice := &Choice{Domain: domain.CohortName(r.Domain, number), Units: c.count(number)}
+	if settled {
+		return whole, nil
+	}
+	choice := &Choice{Domain: domain.CohortName(r.Domain, number), Units: f.count(number)}
 	if choice.Units == 0 {
 		return nil, fmt.Errorf("every %s in %s belongs to another cohort of data domain %s than %d", noun(r.Data), r.Folder, r.Domain, number)
 	}
-	// The config is published, so whether it has a list must not tell that some unit has returned.
-	if number > 1 || len(cohorts) > 1 {
-		choice.Images = c.images(number)
+	if listed {
+		choice.Images = f.list(number)
 		choice.Notes = append(choice.Notes, fmt.Sprintf(
 			"the run reads cohort %d alone, which has a budget of its own: %s, which --nominal-size should count. "+
 				"It leaves out %s of other cohorts, with any new images of theirs",
-			number, terminal.Count(choice.Units, noun(r.Data)), terminal.Count(c.training()-choice.Units, noun(r.Data))))
-		choice.Earlier = latestOfOthers(r.Ledger, choice.Domain, stored.Of)
+			number, terminal.Count(choice.Units, noun(r.Data)), terminal.Count(f.countIf(f.counts)-choice.Units, noun(r.Data))))
+		choice.Earlier = latestOfOthers(known.Register, r.Domain, number)
 	}
 	return choice, nil
 }
@@ -109,12 +118,13 @@ func Choose(r Request) (*Choice, error) {
 const fewUnits = 4
 
 // choose returns the cohort for an owner who has named none, or else the next one and a question.
-func (c *census) choose(r Request, next int) (number int, question error) {
-	present, fresh := c.present(next), c.count(next)
+func (f *folder) choose(r Request, next int) (int, error) {
+	present := f.present()
+	fresh := f.count(0)
 	if fresh == 0 && len(present) == 1 {
 		return present[0], nil
 	}
-	doubts := c.doubts(next, noun(r.Data))
+	doubts := f.doubts(noun(r.Data))
 	if fresh > 0 && (fresh <= fewUnits || 4*fresh < r.Data.NominalSize) {
 		doubts = append(doubts, fmt.Sprintf("the new %ss are few, and a cohort of them needs a --nominal-size near their number", noun(r.Data)))
 	}
@@ -124,7 +134,7 @@ func (c *census) choose(r Request, next int) (number int, question error) {
 	var sizes, options []string
 	for number := 1; number < next || slices.ContainsFunc(present, func(p int) bool { return p >= number }); number++ {
 		if number != next {
-			sizes = append(sizes, fmt.Sprintf("%s of cohort %d", terminal.Count(c.count(number)-c.unread(), noun(r.Data)), number))
+			sizes = append(sizes, fmt.Sprintf("%s of cohort %d", terminal.Count(f.count(number)-fresh, noun(r.Data)), number))
 			options = append(options, fmt.Sprintf("--cohort %d", number))
 		}
 	}
@@ -154,15 +164,14 @@ func firstUnused(view ledger.View, name string) int {
 
 func usesBudget(r ledger.RunView) bool { return !r.Closed || statedir.Charged(r) }
 
-// latestOfOthers returns Choice.Earlier for the cohort with a name.
-func latestOfOthers(view ledger.View, name string, stored map[ledger.VersionID]tags.Record) *EarlierRun {
-	for _, r := range slices.Backward(view.Runs) {
-		version, ofDomain := stored[r.Admit.Version]
-		if !ofDomain || r.Admit.Domain == name || !usesBudget(r) {
+// latestOfOthers returns Choice.Earlier for a cohort of a data domain.
+func latestOfOthers(register persons.Register, name string, cohort int) *EarlierRun {
+	for _, r := range slices.Backward(register.Runs) {
+		if r.Domain != name || r.Cohort == cohort || r.Void {
 			continue
 		}
-		earlier := &EarlierRun{ID: r.Admit.Run}
-		if appearance := new(config.Appearance); json.Unmarshal(version.Settings, appearance) == nil {
+		earlier := &EarlierRun{ID: r.ID}
+		if appearance := new(config.Appearance); json.Unmarshal(r.Record.Settings, appearance) == nil {
 			earlier.Appearance = appearance
 		}
 		return earlier

@@ -23,6 +23,7 @@ import (
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/inputs/drawn"
+	"github.com/dploda/dploda/internal/inputs/persons"
 	"github.com/dploda/dploda/internal/run/setup/cohort"
 	"github.com/dploda/dploda/internal/run/setup/draft"
 	"github.com/dploda/dploda/internal/run/statedir"
@@ -172,7 +173,7 @@ func TestAGrownFolderGivesItsNewUnits(t *testing.T) {
 		"the owner keeps one cohort":   {byPatient, byPatient, "ann/1=a dee/1=d", 1, "d: ann/1 dee/1"},
 		"a flat image":                 {byImage, byImage, first + " flat/1=_" + five, 0, theFive},
 		"patients are merged":          {byPatient, byPatient, "ann/1=a ann/2=b cy/1=c" + five, 2, "One of those concerned is a/ann/1.png"},
-		"strangers share an image":     {byPatient, byPatient, first + five + " v/card=a w/card=a", 2, "also lies in 2 units of cohort 2, such as a/v/card.png"},
+		"strangers share an image":     {byPatient, byPatient, first + five + " v/card=a w/card=a", 2, "an image that another cohort has read for another unit"},
 	} {
 		s := newSite(t)
 		s.run("d", c.before, folderOf(t, first))
@@ -188,18 +189,24 @@ func TestAWithdrawnPatientIsNotMissed(t *testing.T) {
 	for _, vague := range []bool{false, true} {
 		s := newSite(t)
 		s.vague = vague
-		s.run("d", byPatient, folderOf(t, first+" cy/2=cc cy/3=_"))
-		p, err := statedir.LookUp(s.ledger.Events(), s.state, statedir.Query{Domain: "d", IDs: []string{"CY", "dee"}})
+		s.run("d", byPatient, folderOf(t, first+" cy/2=cc ann/3=_"))
+		q := statedir.Query{Domain: "d", IDs: []string{"CY", "dee"}}
+		if vague { // its record does not tell which images were cy's
+			q.Images = []string{folderOf(t, "cy/1=c cy/2=cc")}
+		}
+		p, err := statedir.LookUp(s.ledger.Events(), s.state, q)
 		must(t, err)
 		store, err := tags.Open(s.state, 1)
-		must(t, errors.Join(err, p.Withdraw(func(id [16]byte, person []tags.Tag) error {
-			return os.WriteFile(filepath.Join(s.state, tags.WithdrawalPath(id)), store.EncodeWithdrawal(id, "d", person), 0o600)
-		})))
+		must(t, err)
+		must(t, p.Withdraw(persons.Consent{Unread: true}, func(w tags.Withdrawal) error {
+			path, content := store.EncodeWithdrawal(w)
+			return os.WriteFile(filepath.Join(s.state, path), content, 0o600)
+		}))
 		for files, want := range map[string]string{
-			"ann/1=a bob/1=b" + five:              theFive,
-			first + " cy/9=later dee/1=d" + five:  theFive,
-			"ann/1=a" + five:                      "gone or renamed since earlier runs: 1 unit",
-			"ann/1=a bob/1=exported-again" + five: "gone or changed since earlier runs",
+			"ann/1=a ann/3=_ bob/1=b" + five:             theFive,
+			first + " ann/3=_ cy/9=later dee/1=d" + five: theFive,
+			"ann/1=a" + five:                             "gone or renamed since earlier runs: 1 unit",
+			"ann/1=a bob/1=exported-again" + five:        "gone or changed since earlier runs",
 		} {
 			if got := s.outcome(byPatient, folderOf(t, files), 0); got != want && (want == theFive || !strings.Contains(got, want)) {
 				t.Errorf("of %s (vague: %v): %s", files, vague, got)

@@ -32,7 +32,7 @@ func (d *draft) chooseCohort() error {
 	}
 	choice, err := cohort.Choose(cohort.Request{
 		Ledger: *d.Ledger, State: d.State, Domain: d.Name, Number: d.Cohort,
-		Reader: inputs.Reader{Read: d.Known.Read}, Data: spec.Data, Folder: d.found.Folder,
+		Reader: inputs.Reader{Read: d.Known.Read}, Data: spec.Data, Folder: d.found.Folder, Scored: spec.ScoresTestImages(),
 	})
 	if err != nil {
 		return terminal.Usage(err)

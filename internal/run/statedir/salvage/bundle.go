@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator"
@@ -41,7 +42,7 @@ const (
 )
 
 // Bundle is one checkpoint with what new machines need to go on from it. It holds
-// the keyed tags of private images with their key: it is private. It does not hold
+// the keyed tags of private images with their key, and lists with ids and labels: it is private. It does not hold
 // the run's secret; a restored run gets a new one.
 type Bundle struct {
 	About      About
@@ -71,6 +72,9 @@ type About struct {
 	Follow map[string]int `json:"may_have_followed"`
 	// Seen is, for each phase, how many charges are known to have followed.
 	Seen map[string]int `json:"known_to_have_followed"`
+	// Exported and State say when the file was written, and from which folder. A stored file may not tell.
+	Exported time.Time `json:"exported,omitzero"`
+	State    string    `json:"state,omitempty"`
 }
 
 // Encode returns the bundle's bytes.

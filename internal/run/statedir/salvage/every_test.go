@@ -128,7 +128,7 @@ func TestTheNewestCheckpointBoundsWhatFollowed(t *testing.T) {
 				t.Fatal(err)
 			}
 			restored := filepath.Join(t.TempDir(), "restored")
-			if _, err := Restore(b, restored, Lost{Newest: true}, "disk"); err != nil {
+			if _, err := Restore(b, restored, Lost{Newest: true}, "disk", acceptAll); err != nil {
 				t.Fatal(err)
 			}
 			if got := charges(restored); got < spent {
@@ -171,7 +171,7 @@ func TestASiteIsRestoredWithTheRunsWhoseFilesAreGone(t *testing.T) {
 		t.Fatal(notes, err)
 	}
 	restored := filepath.Join(t.TempDir(), "restored")
-	if _, err := Restore(bundle, restored, Lost{Newest: true}, "disk"); err != nil {
+	if _, err := Restore(bundle, restored, Lost{Newest: true}, "disk", acceptAll); err != nil {
 		t.Fatal(err)
 	}
 	events, err := coordinator.ReadLedger(restored)

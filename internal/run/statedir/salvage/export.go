@@ -41,6 +41,7 @@ func (l *Listing) Export(run string, given RunFiles) (b *Bundle, notes []string,
 		notes = append(notes, fmt.Sprintf("WARNING: run %s began after this checkpoint, and has no whole checkpoint of its own: a site restored from the file would count nothing of what it was charged", run))
 	}
 	b = &Bundle{Checkpoint: newest.content, View: newest.view, Earlier: map[string]coordinator.Checkpoint{}, Tags: map[ledger.VersionID][]byte{}, RunFiles: given}
+	l.bringUpToDate(b, newest)
 	if given.Identity == nil {
 		if b.RunFiles, err = l.runFiles(newest.Run); err != nil {
 			return nil, nil, err
@@ -87,13 +88,38 @@ func (l *Listing) Export(run string, given RunFiles) (b *Bundle, notes []string,
 	return b, notes, b.check()
 }
 
+// bringUpToDate gives a bundle the ledger's entries after its checkpoint, such as the run's end, its list of files and
+// raises of a budget. It cannot if the run has been charged since, because the bundle lacks those steps' sums.
+func (l *Listing) bringUpToDate(b *Bundle, newest *Found) {
+	if l.events == nil || newest.Ledger == anotherLedger {
+		return
+	}
+	c := b.Checkpoint
+	c.Events = l.events
+	c.Position.Entries = len(l.events)
+	c.Position.Head = ledger.HashOf(l.events[len(l.events)-1]).String()
+	view, err := checkPosition(c)
+	if err != nil {
+		return
+	}
+	now, _ := runNamed(view, newest.Run)
+	if slices.EqualFunc(now.Phases, b.Run().Phases, func(x, y ledger.PhaseView) bool { return x.Charges == y.Charges && x.Commits == y.Commits }) {
+		b.Checkpoint = c
+		b.View = view
+	}
+}
+
 // withdrawn reads the files that record withdrawn patients; nil if there are none.
-func (l *Listing) withdrawn() (files map[string][]byte, _ error) {
+// That one is damaged is an error, since a restore would bring that person back.
+func (l *Listing) withdrawn() (map[string][]byte, error) {
+	if _, err := tags.ReadWithdrawals(l.State); err != nil {
+		return nil, err
+	}
 	paths, err := tags.Withdrawals(l.State)
 	if paths == nil || err != nil {
 		return nil, err
 	}
-	files = map[string][]byte{}
+	files := map[string][]byte{}
 	for _, path := range paths {
 		if files[path], err = os.ReadFile(filepath.Join(l.State, path)); err != nil {
 			return nil, err

@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
@@ -25,8 +26,8 @@ type Counted struct {
 // Restore makes a state folder of b: the ledger as of the checkpoint with what may
 // have been lost after it, the checkpoints, the image tags and a new run secret.
 // The folder appears under its name when it is whole; a half-finished one is
-// called like it with .partial.
-func Restore(b *Bundle, stateDir string, lost Lost, reason string) ([]Counted, error) {
+// called like it with .partial. If accept refuses the restored ledger, no folder appears.
+func Restore(b *Bundle, stateDir string, lost Lost, reason string, accept func(ledger.View) error) ([]Counted, error) {
 	counts, err := lost.counts(b)
 	if err != nil {
 		return nil, err
@@ -39,7 +40,7 @@ func Restore(b *Bundle, stateDir string, lost Lost, reason string) ([]Counted, e
 		return nil, err
 	}
 	defer os.RemoveAll(partial)
-	counted, err := b.fill(partial, counts, reason)
+	counted, err := b.fill(partial, counts, reason, accept)
 	if err == nil {
 		err = disk.RenameFolder(partial, stateDir)
 	}
@@ -52,13 +53,18 @@ func Restore(b *Bundle, stateDir string, lost Lost, reason string) ([]Counted, e
 	return counted, err
 }
 
-func (b *Bundle) fill(dir string, counts []phaseCount, reason string) ([]Counted, error) {
+func (b *Bundle) fill(dir string, counts []phaseCount, reason string, accept func(ledger.View) error) ([]Counted, error) {
 	store, err := coordinator.OpenStore(dir, nil)
 	if err != nil {
 		return nil, err
 	}
 	counted, events, err := b.ledger(store, counts, reason)
-	if err := errors.Join(err, store.Close()); err != nil {
+	restored := store.View()
+	closeErr := store.Close()
+	if err := errors.Join(err, closeErr); err != nil {
+		return nil, err
+	}
+	if err := accept(restored); err != nil {
 		return nil, err
 	}
 	if err := b.checkpoints(dir, events); err != nil {
@@ -69,7 +75,10 @@ func (b *Bundle) fill(dir string, counts []phaseCount, reason string) ([]Counted
 	}
 	for ending, content := range b.Joint {
 		path := jointPath(dir, b.Run().Admit.Run.String(), ending)
-		if err := errors.Join(disk.MakePrivate(filepath.Dir(path)), os.WriteFile(path, content, 0o600)); err != nil {
+		if err := disk.MakePrivate(filepath.Dir(path)); err != nil {
+			return nil, err
+		}
+		if err := os.WriteFile(path, content, 0o600); err != nil {
 			return nil, err
 		}
 	}
@@ -112,10 +121,11 @@ func (b *Bundle) ledger(store *coordinator.Store, counts []phaseCount, reason st
 		var incarnation ledger.Incarnation
 		rand.Read(incarnation[:])
 		todo := counts
-		if r.Admit.Run != b.Run().Admit.Run {
-			if todo = nil; !r.Closed {
-				todo, _ = Lost{All: true}.counts(&Bundle{View: ledger.View{Runs: []ledger.RunView{r}}, Checkpoint: at(r)})
-			}
+		switch {
+		case r.Closed:
+			todo = nil
+		case r.Admit.Run != b.Run().Admit.Run:
+			todo, _ = Lost{All: true}.counts(&Bundle{View: ledger.View{Runs: []ledger.RunView{r}}, Checkpoint: at(r)})
 		}
 		for _, c := range todo {
 			if err := write(r.Admit.Run, incarnation, c); err != nil {
@@ -176,7 +186,7 @@ func (b *Bundle) checkpoints(dir string, events [][]byte) error {
 	return put(c.Position.Phase, c)
 }
 
-// tags writes the withdrawals and the tags of the images that the ledger knows, and reads the tags back.
+// tags writes the withdrawals and the tags of the images that the ledger knows, and reads them back.
 func (b *Bundle) tags(dir string) error {
 	if b.SiteKey == nil {
 		return nil
@@ -197,6 +207,9 @@ func (b *Bundle) tags(dir string) error {
 		if err := os.WriteFile(filepath.Join(dir, "domains", v.String()+".tags"), b.Tags[v], 0o600); err != nil {
 			return err
 		}
+	}
+	if _, err := tags.ReadWithdrawals(dir); err != nil {
+		return err
 	}
 	return checkTags(dir, known)
 }

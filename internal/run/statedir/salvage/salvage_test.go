@@ -190,16 +190,26 @@ func TestABundleJoinsAContinuedCheckpointToItsBase(t *testing.T) {
 	}
 }
 
+func acceptAll(ledger.View) error { return nil }
+
 // A restored site can still withdraw from a joint run, knows who has withdrawn, and can be exported without a run folder.
 func TestARestoredSiteKeepsItsOtherFiles(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
-	files := []string{jointPath("", c.run.String(), "withdrawal"), "domains/0a.withdrawn", filepath.Join(BackupFolder("", c.run.String()), "private/identity.json"), filepath.Join(BackupFolder("", c.run.String()), "config.yaml")}
+	files := []string{jointPath("", c.run.String(), "withdrawal"), filepath.Join(BackupFolder("", c.run.String()), "private/identity.json"), filepath.Join(BackupFolder("", c.run.String()), "config.yaml")}
 	for _, name := range files {
 		path := filepath.Join(c.state, name)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(name), 0o600)); err != nil {
 			t.Fatal(err)
 		}
+	}
+	store, err := tags.Open(c.state, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	name, content := store.EncodeWithdrawal(tags.Withdrawal{Domain: "d", Tags: []tags.Tag{{1}}})
+	if err := os.WriteFile(filepath.Join(c.state, name), content, 0o600); err != nil {
+		t.Fatal(err)
 	}
 	l, err := List(c.state)
 	if err != nil {
@@ -212,12 +222,15 @@ func TestARestoredSiteKeepsItsOtherFiles(t *testing.T) {
 	raw, _ := b.Encode()
 	restored := filepath.Join(t.TempDir(), "new")
 	if b, err = Decode(raw); err == nil {
-		_, err = Restore(b, restored, Lost{Newest: true}, "lost")
+		_, err = Restore(b, restored, Lost{Newest: true}, "lost", acceptAll)
 	}
 	for _, name := range files {
 		if kept, _ := os.ReadFile(filepath.Join(restored, name)); err != nil || string(kept) != name {
 			t.Fatalf("%s holds %q, after %v", name, kept, err)
 		}
+	}
+	if kept, err := tags.ReadWithdrawals(restored); len(kept) != 1 {
+		t.Errorf("it has %d withdrawals: %v", len(kept), err)
 	}
 	b.Withdrawn["../0a.withdrawn"] = nil
 	if b.check() == nil {
@@ -237,7 +250,7 @@ func TestVerifyNamesWhatAResumeLacks(t *testing.T) {
 		"runs/*/a/checkpoints/*": filepath.Join("a", "checkpoints"), "runs/*/b/checkpoints/*": filepath.Join("b", "sums"),
 	} {
 		dir := filepath.Join(t.TempDir(), "new")
-		if _, err := Restore(b, dir, Lost{}, "lost"); err != nil {
+		if _, err := Restore(b, dir, Lost{}, "lost", acceptAll); err != nil {
 			t.Fatal(err)
 		}
 		paths, _ := filepath.Glob(filepath.Join(dir, lost))
@@ -324,7 +337,7 @@ func TestDamagedOnesArePassedOver(t *testing.T) {
 			if b.Checkpoint.Position.Commits != 0 || b.About.Follow["b"] != 2+every || b.About.Seen["b"] != 2 {
 				t.Errorf("from %+v %+v", b.Checkpoint.Position, b.About)
 			}
-			if _, err := Restore(b, filepath.Join(t.TempDir(), "new"), Lost{Charges: 1}, "lost"); !errors.Is(err, ErrLost) {
+			if _, err := Restore(b, filepath.Join(t.TempDir(), "new"), Lost{Charges: 1}, "lost", acceptAll); !errors.Is(err, ErrLost) {
 				t.Errorf("fewer than are known: %v", err)
 			}
 		})
@@ -353,7 +366,7 @@ func TestRunsThatBeganAfterwardsAreNamed(t *testing.T) {
 	}
 	b, notes := export()
 	restored := filepath.Join(t.TempDir(), "restored")
-	if _, err := Restore(b, restored, Lost{Newest: true}, "disk"); err != nil {
+	if _, err := Restore(b, restored, Lost{Newest: true}, "disk", acceptAll); err != nil {
 		t.Fatal(err)
 	}
 	events, err := coordinator.ReadLedger(restored)
@@ -460,7 +473,7 @@ func TestRestore(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if _, err := Restore(b, dir, x.lost, "the disks are lost"); err != nil {
+		if _, err := Restore(b, dir, x.lost, "the disks are lost", acceptAll); err != nil {
 			t.Fatal(err)
 		}
 		events, err := coordinator.ReadLedger(dir)
@@ -489,7 +502,7 @@ func TestRestore(t *testing.T) {
 		if left, _ := filepath.Glob(dir + ".*"); len(left) > 0 {
 			t.Errorf("left behind: %v", left)
 		}
-		if _, err := Restore(b, dir, x.lost, "again"); err == nil {
+		if _, err := Restore(b, dir, x.lost, "again", acceptAll); err == nil {
 			t.Error("restored over a state")
 		}
 	}
@@ -499,7 +512,7 @@ func TestRestore(t *testing.T) {
 // export a checkpoint without what followed.
 func TestAStateInUseIsNotSalvaged(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new")
-	if _, err := Restore(newCluster(t).export(), dir, Lost{}, "lost"); err != nil {
+	if _, err := Restore(newCluster(t).export(), dir, Lost{}, "lost", acceptAll); err != nil {
 		t.Fatal(err)
 	}
 	site, err := coordinator.OpenStore(dir, nil)
@@ -519,7 +532,7 @@ func TestAFailedRestoreLeavesNothing(t *testing.T) {
 		b.Tags[v] = []byte("no tags")
 	}
 	dir := filepath.Join(t.TempDir(), "new")
-	if _, err := Restore(b, dir, Lost{Newest: true}, "lost"); err == nil || !strings.Contains(err.Error(), "image tags") {
+	if _, err := Restore(b, dir, Lost{Newest: true}, "lost", acceptAll); err == nil || !strings.Contains(err.Error(), "image tags") {
 		t.Errorf("damaged tags: %v", err)
 	}
 	if left, _ := filepath.Glob(dir + "*"); len(left) > 0 {
@@ -529,7 +542,7 @@ func TestAFailedRestoreLeavesNothing(t *testing.T) {
 	if err := os.Mkdir(others, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Restore(b, dir, Lost{Newest: true}, "lost"); err == nil || !strings.Contains(err.Error(), others+" is in the way") || !disk.Exists(others) {
+	if _, err := Restore(b, dir, Lost{Newest: true}, "lost", acceptAll); err == nil || !strings.Contains(err.Error(), others+" is in the way") || !disk.Exists(others) {
 		t.Errorf("beside a folder of the half-restored one's name: %v; it is still there: %v", err, disk.Exists(others))
 	}
 }

@@ -27,7 +27,7 @@ func (l *Listing) obstacles() (all []error) {
 		}
 		return []error{errors.New("the ledger cannot be read: go on with 'dploda checkpoint export' and 'dploda checkpoint restore'")}
 	}
-	_, _, damagedWithdrawal := tags.Withdrawn(l.State, "")
+	_, damagedWithdrawal := tags.ReadWithdrawals(l.State)
 	all = append(all, coordinator.RefuseCarried(l.State), checkTags(l.State, versions(view)), damagedWithdrawal)
 	for _, f := range l.Checkpoints {
 		if f.Ledger == anotherLedger {
