@@ -73,7 +73,10 @@ func CheckDownloadInto(folder string) error {
 // DownloadInto is Download into the folder itself, instead of its share/.
 func (c *Client) DownloadInto(ctx context.Context, id, folder string) error {
 	half := filepath.Join(folder, disk.Staging)
-	if err := errors.Join(CheckDownloadInto(folder), os.RemoveAll(half)); err != nil {
+	if err := CheckDownloadInto(folder); err != nil {
+		return err
+	}
+	if err := os.RemoveAll(half); err != nil {
 		return err
 	}
 	defer os.RemoveAll(half)
