@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -62,6 +63,12 @@ SHA256SUMS. For a file or a folder it needs nothing private and no network.`,
 			if len(args) > 0 {
 				f.unused(cmd, args[0]+" is verified", "state", "cluster", "identity")
 			}
+			if privacy.NamesFolder(optional(args)) {
+				args[0] = filepath.Dir(args[0])
+			}
+			if archiveName.MatchString(optional(args)) && isFile(args[0]) {
+				return terminal.Usage(fmt.Errorf("%s is an archive: unpack it, and name the folder", args[0]))
+			}
 			if info, err := os.Stat(optional(args)); err == nil && info.IsDir() || strings.HasSuffix(optional(args), ".json") {
 				return f.verifyStatement(cmd, args[0], slices.DeleteFunc(exports, func(path string) bool { return path == "" }))
 			}
@@ -82,6 +89,13 @@ SHA256SUMS. For a file or a folder it needs nothing private and no network.`,
 	f.registerBoth(cmd)
 	cmd.Flags().StringArrayVar(&exports, "ledger", nil, "the exported ledger of a privacy.json (default ledger.export beside it); repeat it for runs of several ledgers")
 	return cmd
+}
+
+var archiveName = regexp.MustCompile(`(?i)\.(zip|7z|tar|tgz|tar\.[a-z0-9]+)$`)
+
+func isFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && !info.IsDir()
 }
 
 // ledgerOrFile is readLedger or, with a path, an exported ledger.

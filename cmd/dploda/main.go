@@ -100,6 +100,7 @@ Every machine that trains reads all images of its site. Spent ε does not come b
 		SilenceUsage:      true,
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true},
 		Args:              noArgs,
+		PersistentPreRunE: refuseWritingIntoShare,
 		RunE:              func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {

@@ -115,7 +115,7 @@ func checkShared(t *testing.T, out string) {
 	for _, e := range entries {
 		names = append(names, e.Name())
 	}
-	const want = "LICENSE-BASE.txt PRIVACY.md README.md SHA256SUMS adapter.safetensors config.json confusion.png curve.png diffusion_pytorch_model.safetensors dploda.json " +
+	const want = ".gitattributes LICENSE-BASE.txt PRIVACY.md README.md SHA256SUMS adapter.safetensors config.json confusion.png curve.png diffusion_pytorch_model.safetensors dploda.json " +
 		"events.out.tfevents.0000000000.dploda images mixture.py mixture.safetensors model_index.json pipeline.py privacy.json report.html report.json " +
 		"samples.npz samples.png scheduler_config.json"
 	if got := strings.Join(names, " "); err != nil || got != want {

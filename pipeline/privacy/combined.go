@@ -213,7 +213,7 @@ func verifyCombined(path string, ledgers []string) (*Verification, error) {
 	}
 	found.FileList = stated.FileList
 	v.Checks = append(v.Checks, Check{"all runs together", stated.figures(), found.figures(), reflect.DeepEqual(stated, found)})
-	if err := v.compareList(filepath.Dir(path), stated.FileList, nil); err != nil {
+	if err := v.compareList(filepath.Dir(path), declared{list: stated.FileList}); err != nil {
 		return nil, err
 	}
 	return v, v.conclude()
@@ -230,6 +230,8 @@ func (v *Verification) include(name string, part *Verification) {
 		}
 	}
 	v.Later = append(v.Later, part.Later...)
+	v.mishaps = append(v.mishaps, part.mishaps...)
+	v.altered = v.altered || part.altered
 	for _, what := range part.Unchecked {
 		if !slices.Contains(v.Unchecked, what) {
 			v.Unchecked = append(v.Unchecked, what)

@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/format/jsonfile"
+	"github.com/dploda/dploda/internal/format/sums"
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
@@ -177,7 +178,7 @@ func VerifyComparison(path, ledgerPath string) (*Verification, error) {
 	if err := v.compareLater(then, now, last); err != nil {
 		return nil, err
 	}
-	if err := v.compareList(filepath.Dir(path), stated.FileList, nil); err != nil {
+	if err := v.compareList(filepath.Dir(path), declared{list: stated.FileList}); err != nil {
 		return nil, err
 	}
 	switch results, err := disk.ReadAtMost(filepath.Join(filepath.Dir(path), ComparisonResults), maxLedgerBytes); {
@@ -186,7 +187,7 @@ func VerifyComparison(path, ledgerPath string) (*Verification, error) {
 	case err != nil:
 		return nil, err
 	default:
-		found.Cover(results)
+		found.Cover(sums.UnixLines(results))
 		v.words(ComparisonResults+" beside it", stated.ResultsSHA256, found.ResultsSHA256)
 	}
 	return v, v.conclude()

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/dploda/dploda/internal/format/sums"
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
@@ -43,21 +44,27 @@ func (s *Statement) CheckFile(name string, content []byte) error {
 	if len(s.Files) == 0 || s.Files[name] == hashOf(content) {
 		return nil
 	}
+	if sums.IsPointer(content) {
+		return fmt.Errorf("%s %w", name, sums.ErrPointer)
+	}
 	return fmt.Errorf("%s does not match its SHA-256 in the privacy statement: it is damaged, was edited, or belongs to another run; copy it again from the run's share/", name)
 }
 
 // compareFiles checks the model's files beside the statement. The folder may be a sample or an export of the run's, or
 // hold the statement alone, so a missing file is left to compareList.
-func (v *Verification) compareFiles(hashes map[string]string) error {
+func (v *Verification) compareFiles(folder string, hashes map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(hashes)) {
 		if name != filepath.Base(name) {
 			return fmt.Errorf("%s is damaged or was edited: it names the file %q outside its folder", v.Statement, name)
 		}
-		switch content, err := disk.ReadRegular(filepath.Join(filepath.Dir(v.Statement), name), maxModelBytes); {
+		switch content, err := disk.ReadRegular(filepath.Join(folder, name), maxModelBytes); {
 		case errors.Is(err, fs.ErrNotExist):
 			v.Unchecked = append(v.Unchecked, name+" (the file is not beside the statement)")
 		case err != nil:
 			return err
+		case sums.IsPointer(content) && v.List != "": // compareList has said so
+		case sums.IsPointer(content):
+			return fmt.Errorf("%s %w", filepath.Join(folder, name), sums.ErrPointer)
 		default:
 			v.words(name, hashes[name], hashOf(content))
 		}

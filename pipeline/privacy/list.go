@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/format/sums"
@@ -28,24 +28,18 @@ func hasAny(folder string, names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return disk.Exists(folder, name) })
 }
 
-// isShare tells a run's own share from what `sample` and `export` make of it, which has a copy of its statement.
-func isShare(folder string) bool {
-	return hasAny(folder, "report.json", "report.html") || hasAny(folder, "samples.npz", "images") && !hasAny(folder, "sample.json")
+// declared is what a statement and its ledger say of the files beside the statement.
+type declared struct {
+	list     *FileList     // nil in a statement of a release that listed no files
+	recorded []ledger.Hash // the lists that the ledger has of the run
+	run      *Statement    // nil unless the statement is that of one run
 }
 
-// compareList holds the folder against its list of files, and a run's share against the hashes that its ledger has
-// recorded. stated is nil in a statement of an earlier release.
-func (v *Verification) compareList(folder string, stated *FileList, recorded []ledger.Hash) error {
+// compareList holds the folder against its list of files, and that list against the ledger's record of it.
+func (v *Verification) compareList(folder string, stated declared) error {
 	list, err := sums.Read(folder)
 	if errors.Is(err, fs.ErrNotExist) {
-		switch handedOut := isShare(folder) || hasAny(folder, "sample.json", "shares.json", ComparisonResults); {
-		case stated == nil && recorded == nil:
-			v.Unchecked = append(v.Unchecked, "images, reports and any added file (an earlier release listed no files)")
-		case handedOut:
-			v.Checks = append(v.Checks, Check{"files", "a list of them", sums.File + " is missing", false})
-		default: // a reviewer may have been given the statement alone
-			v.Unchecked = append(v.Unchecked, "images, reports and any added file ("+sums.File+" is not beside the statement)")
-		}
+		v.lackList(folder, stated)
 		return nil
 	}
 	if err != nil {
@@ -53,42 +47,69 @@ func (v *Verification) compareList(folder string, stated *FileList, recorded []l
 	}
 	hash := ledger.Hash(list.Hash())
 	v.List = hash.String()
-	extra, missing, changed, err := list.Compare(folder)
+	d, err := list.Compare(folder)
 	if err != nil {
 		return err
 	}
-	extra = slices.DeleteFunc(extra, func(name string) bool { return v.mayLieBeside(filepath.Join(folder, name)) })
-	listed := fmt.Sprintf("the %d of %s, and no other", len(list), sums.File)
-	differences := slices.Concat(some("extra", extra), some("missing", missing), some("changed", changed))
-	if differences == nil {
-		v.words("files", listed, listed)
-	} else {
-		v.words("files", listed, strings.Join(differences, "; "))
+	d.Extra = slices.DeleteFunc(d.Extra, func(name string) bool { return v.mayLieBeside(filepath.Join(folder, name)) })
+	v.addDifferences(d, len(list))
+
+	v.ListInLedger = slices.Contains(stated.recorded, hash)
+	if !v.ListInLedger && stated.run != nil {
+		v.MadeBy = stated.run.madeFrom(folder, list)
 	}
 	found := "sha256 " + v.List + ", as the ledger has it"
 	switch {
-	case !isShare(folder) || recorded == nil && (stated == nil || !stated.InLedger):
+	case v.ListInLedger:
+	case v.MadeBy != "", stated.recorded == nil && (stated.list == nil || !stated.list.InLedger):
 		v.Unchecked = append(v.Unchecked, sums.File+" itself (sha256 "+v.List+")")
 		return nil
-	case recorded == nil:
+	case stated.recorded == nil:
 		found = "this ledger has no list of the run's files: export it again, once the run is complete"
-	case !slices.Contains(recorded, hash):
-		found = "sha256 " + recorded[len(recorded)-1].String()
+	default:
+		found = "sha256 " + stated.recorded[len(stated.recorded)-1].String()
 	}
-	v.Checks = append(v.Checks, Check{sums.File, "sha256 " + v.List, found, slices.Contains(recorded, hash)})
+	v.Checks = append(v.Checks, Check{sums.File, "sha256 " + v.List, found, v.ListInLedger})
 	return nil
 }
 
-// some names the first of the files that differ in one way.
-func some(how string, names []string) []string {
-	const named = 5
-	if len(names) > named {
-		names = append(names[:named:named], fmt.Sprintf("and %d more", len(names)-named))
+// lackList judges a folder that has no list. A reviewer may have been given the statement alone, and may keep it among
+// files of their own. But a list that is declared must be there as soon as anything else of the folder is.
+func (v *Verification) lackList(folder string, stated declared) {
+	if stated.list == nil && stated.recorded == nil {
+		v.Unchecked = append(v.Unchecked, "images, reports and any added file (an earlier release listed no files)")
+		return
 	}
-	if len(names) == 0 {
-		return nil
+	parts := []string{"report.json", "report.html", "samples.npz", "images", sampledFile, "shares.json", ComparisonResults, "model_index.json", "adapter_config.json"}
+	if stated.run != nil {
+		parts = slices.AppendSeq(parts, maps.Keys(stated.run.Files))
 	}
-	return []string{how + ": " + strings.Join(names, ", ")}
+	if hasAny(folder, parts...) {
+		v.missList()
+		return
+	}
+	v.alone = true
+	v.Unchecked = append(v.Unchecked, "images, reports and any added file ("+sums.File+" is not beside the statement)")
+}
+
+func (v *Verification) missList() {
+	v.Checks = append(v.Checks, Check{sums.File, "a list of them", sums.File + " is missing: it was removed, or the folder was not finished", false})
+}
+
+// requireAlone fails unless a folder without its declared list holds nothing but the statement. Whoever names a
+// folder asks about all that is in it.
+func (v *Verification) requireAlone(folder string) error {
+	d, err := sums.List{}.Compare(folder)
+	if err != nil {
+		return err
+	}
+	other := func(name string) bool {
+		return name != statementFile && name != statementTextFile && !v.mayLieBeside(filepath.Join(folder, name))
+	}
+	if slices.ContainsFunc(d.Extra, other) {
+		v.missList()
+	}
+	return v.conclude()
 }
 
 var hubName = regexp.MustCompile(`^hf:[!-~]{1,300}$`)
@@ -110,15 +131,38 @@ func (v *Verification) mayLieBeside(path string) bool {
 	return err == nil
 }
 
-// verifyFiles checks a folder against its list, without a ledger.
+// verifyFiles checks a folder against its list, and its models against its statement, without a ledger.
 func verifyFiles(folder string) (*Verification, error) {
 	if !hasAny(folder, sums.File) {
-		return nil, fmt.Errorf("%s has no %s: it is no share, or its list was removed, or an earlier release made it, "+
-			"whose statement can be verified with --ledger", folder, sums.File)
+		return nil, errNoList(folder)
 	}
 	v := &Verification{Statement: folder, Unchecked: []string{"the statement's figures"}}
-	if err := v.compareList(folder, nil, nil); err != nil {
+	if err := v.compareList(folder, declared{}); err != nil {
+		return nil, err
+	}
+	var stated Statement
+	peek(filepath.Join(folder, statementFile), &stated)
+	if err := v.compareFiles(folder, stated.Files); err != nil {
 		return nil, err
 	}
 	return v, v.conclude()
+}
+
+func errNoList(folder string) error {
+	if inner := innerShare(folder); inner != "" {
+		return fmt.Errorf("%s has no %s, but %s has: name that folder", folder, sums.File, inner)
+	}
+	return fmt.Errorf("%s has no %s: it is no share, or its run has not finished, or its list was removed, or an earlier "+
+		"release made it, whose statement can be verified with --ledger", folder, sums.File)
+}
+
+// innerShare returns a subfolder that has a list, as when an archive was unpacked into a folder of its own, or "".
+func innerShare(folder string) string {
+	entries, _ := disk.Entries(folder) // A folder that cannot be read has none.
+	for _, entry := range entries {
+		if disk.Exists(folder, entry.Name(), sums.File) {
+			return filepath.Join(folder, entry.Name())
+		}
+	}
+	return ""
 }

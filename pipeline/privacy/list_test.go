@@ -53,6 +53,19 @@ func TestWhatIsVerifiedIsWhatIsHandedOut(t *testing.T) {
 	rewritten := func(change func(string)) func(string) {
 		return func(share string) { change(share); list(t, share) }
 	}
+	all := func(changes ...func(string)) func(string) {
+		return func(share string) {
+			for _, change := range changes {
+				change(share)
+			}
+		}
+	}
+	undeclare := func(share string) {
+		edited := *s
+		edited.FileList = nil
+		must(t, jsonfile.Write(filepath.Join(share, statementFile), &edited))
+	}
+	ofThisRun := `{"run_id": "` + s.RunID + `"}`
 	for _, c := range []struct {
 		change            func(share string)
 		says              string
@@ -69,7 +82,14 @@ func TestWhatIsVerifiedIsWhatIsHandedOut(t *testing.T) {
 		{rewritten(add("real.png", "x")), "NOT SO  " + sums.File, false, true},
 		{rewritten(remove("report.html")), "NOT SO  " + sums.File, false, true},
 		{remove(sums.File, "images", "report.html"), "is not beside the statement", true, false},
-		{rewritten(func(share string) { remove("report.html")(share); add("sample.json", "")(share) }), sums.File + " itself", true, true},
+		{rewritten(all(remove("report.html"), add("sample.json", ofThisRun))), "the command sample made", true, true},
+		{rewritten(all(remove("report.html"), add("sample.json", `{"run_id": "00"}`))), "NOT SO  " + sums.File, false, true},
+		{rewritten(add("sample.json", ofThisRun)), "NOT SO  " + sums.File, false, true},
+		{rewritten(all(remove("report.html", "images"), add("model_index.json", ""))), "the command export made", true, true},
+		{rewritten(all(remove("report.html"), add("model_index.json", ""))), "NOT SO  " + sums.File, false, true},
+		{rewritten(all(remove("report.html", "images"), add("real.png", "x"))), "NOT SO  " + sums.File, false, true},
+		{rewritten(undeclare), "NOT SO  " + sums.File, false, true},
+		{all(undeclare, remove(sums.File)), sums.File + " is missing", false, false},
 		{add(LedgerFile, string(ledger.Export(m.Events()))), "", true, true},
 		{add("x.export", "a real image"), "extra: x.export", false, false},
 		{add(".dploda-base", "hf:google/ddpm-cifar10-32"), "", true, true},
@@ -86,6 +106,17 @@ func TestWhatIsVerifiedIsWhatIsHandedOut(t *testing.T) {
 			t.Errorf("%q without a ledger: %v", c.says, err)
 		}
 	}
+	// A statement may lie among a reviewer's own files, but a folder that is named must hold nothing else.
+	remove(sums.File, "images", "report.html")(whole)
+	_, err := VerifyAny(whole, []string{export})
+	must(t, err)
+	add("real.png", "x")(whole)
+	_, err = VerifyAny(path, []string{export})
+	must(t, err)
+	if _, err := VerifyAny(whole, []string{export}); !errors.Is(err, ErrNotVerified) {
+		t.Errorf("a folder with an image and no list: %v", err)
+	}
+	list(t, whole)
 	if v, err := Verify(path, save(t, t.TempDir(), LedgerFile, early, nil)); err == nil || !strings.Contains(v.Text(), "export it again") {
 		t.Errorf("with a ledger that lacks the list: %+v, %v", v, err)
 	}

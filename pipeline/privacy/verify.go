@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/format/jsonfile"
+	"github.com/dploda/dploda/internal/format/sums"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/system/disk"
 )
@@ -28,6 +29,12 @@ type Verification struct {
 	Run       string `json:"run_id"`
 	// List is the hash of the list of files, if the folder has one.
 	List string `json:"list_sha256,omitempty"`
+	// ListInLedger says that the ledger has that hash, and so vouches for every file.
+	ListInLedger bool `json:"list_in_ledger"`
+	// MadeBy is "sample" or "export" for a folder that this command made from a share. No ledger has its list.
+	MadeBy string `json:"made_by,omitempty"`
+	// Journey are sentences on what git, the Hub or a file manager has done to the folder without harm.
+	Journey []string `json:"journey,omitempty"`
 	// LaterEntries is by how many entries the ledger has grown since, apart from the record of that list.
 	LaterEntries int `json:"later_entries"`
 	// Later are sentences on what was true when the statement was made and is not now:
@@ -37,6 +44,10 @@ type Verification struct {
 	Checks   []Check  `json:"checks"`
 	// Unchecked are the statement's fields that the ledger says nothing of.
 	Unchecked []string `json:"unchecked"`
+
+	mishaps []string // see func mishaps
+	altered bool     // a file was changed or added in a way that no mishap explains
+	alone   bool     // the statement declares a list, and neither that nor any of its files is beside it
 }
 
 // unchecked are the fields whose words are the statement's own.
@@ -110,10 +121,10 @@ func Verify(path, ledgerPath string) (*Verification, error) {
 	}
 	after, _ := now.Run(id)
 	v.LaterEntries -= len(after.Published) - len(run.Published)
-	if err := v.compareList(filepath.Dir(path), stated.FileList, after.Published); err != nil {
+	if err := v.compareList(filepath.Dir(path), declared{stated.FileList, after.Published, stated}); err != nil {
 		return nil, err
 	}
-	if err := v.compareFiles(stated.Files); err != nil {
+	if err := v.compareFiles(filepath.Dir(path), stated.Files); err != nil {
 		return nil, err
 	}
 	return v, v.conclude()
@@ -131,6 +142,8 @@ func (v *Verification) conclude() error {
 	switch {
 	case v.Verified:
 		return nil
+	case v.onlyMishaps():
+		return &IncompleteCopyError{Causes: slices.Compact(slices.Sorted(slices.Values(v.mishaps)))}
 	case v.Ledger == "":
 		return fmt.Errorf("%w: the files in %s are not those of its list", ErrNotVerified, v.Statement)
 	}
@@ -154,6 +167,9 @@ func readUnambiguous(path string, v any) ([]byte, error) {
 	content, err := disk.ReadAtMost(path, maxStatementBytes)
 	if err != nil {
 		return nil, err
+	}
+	if sums.IsPointer(content) {
+		return nil, fmt.Errorf("%s %w", path, sums.ErrPointer)
 	}
 	if err := jsonfile.DecodeStrict(content, v); err != nil {
 		return nil, fmt.Errorf("%s is not a privacy statement: %w", path, err)
@@ -449,6 +465,9 @@ func (v *Verification) Text() string {
 	for _, l := range v.Later {
 		fmt.Fprintf(&b, "  SINCE   %s\n", l)
 	}
+	for _, sentence := range v.Journey {
+		fmt.Fprintf(&b, "  %s\n", sentence)
+	}
 	if len(v.Unchecked) > 0 {
 		fmt.Fprintf(&b, "  not in a ledger, and not checked: %s\n", strings.Join(v.Unchecked, ", "))
 	}
@@ -459,8 +478,13 @@ func (v *Verification) Text() string {
 	case !v.Verified:
 	case v.Ledger == "":
 		b.WriteString("the files are those of the list; to verify the list and the statement, give the exported ledger with --ledger\n")
+	case v.ListInLedger:
+		b.WriteString("verified: the statement says what the ledger says, and the files are those that the run wrote\n")
+	case v.MadeBy != "":
+		fmt.Fprintf(&b, "verified: the statement says what the ledger says. The ledger vouches for no other file here, not even "+
+			"PRIVACY.md: this is not the run's share, but a folder that the command %s made\n", v.MadeBy)
 	default:
-		b.WriteString("verified: the statement says what the ledger says\n")
+		b.WriteString("verified: the statement says what the ledger says. The ledger vouches for no other file here\n")
 	}
 	return terminal.Harmless(b.String())
 }

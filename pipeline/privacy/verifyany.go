@@ -6,19 +6,38 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/format/sums"
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
 // VerifyAny verifies the statement of a run, of a comparison or of several runs, each against the ledger that it
 // names. path may also be the statement's folder: then, without a ledger, only the files are checked.
 func VerifyAny(path string, ledgers []string) (*Verification, error) {
-	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		folder := path
-		path = filepath.Join(folder, statementFile)
-		if _, err := findExport(path); len(ledgers) == 0 && (err != nil || !disk.Exists(path)) {
-			return verifyFiles(folder)
-		}
+	info, err := os.Stat(path)
+	if err != nil || !info.IsDir() {
+		return verifyStatement(path, ledgers)
 	}
+	statement := filepath.Join(path, statementFile)
+	_, noLedger := findExport(statement)
+	if len(ledgers) == 0 && (noLedger != nil || !disk.Exists(statement)) {
+		return verifyFiles(path)
+	}
+	if !disk.Exists(statement) && innerShare(path) != "" {
+		return nil, errNoList(path)
+	}
+	v, err := verifyStatement(statement, ledgers)
+	if err == nil && v.alone {
+		return v, v.requireAlone(path)
+	}
+	return v, err
+}
+
+// NamesFolder reports whether a file is one by which people name its folder when they want that verified.
+func NamesFolder(path string) bool {
+	return filepath.Base(path) == sums.File || filepath.Base(path) == statementTextFile
+}
+
+func verifyStatement(path string, ledgers []string) (*Verification, error) {
 	switch {
 	case isCombined(path):
 		return verifyCombined(path, ledgers)
@@ -28,7 +47,10 @@ func VerifyAny(path string, ledgers []string) (*Verification, error) {
 	return Verify(path, ledgerOf(path, ledgers))
 }
 
-const statementFile = "privacy.json"
+const (
+	statementFile     = "privacy.json"
+	statementTextFile = "PRIVACY.md"
+)
 
 // ledgerOf returns the longest of the ledgers that lead through a statement's last entry. If none does, verifying with
 // the first says so.

@@ -3,8 +3,6 @@ package results
 import (
 	"bytes"
 	_ "embed"
-	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -25,6 +23,7 @@ const DatasetCardFile = "README.md"
 // files to read and how the classes are numbered.
 type DatasetCard struct {
 	Run      string
+	Share    *Contents // nil unless the folder is a run's share
 	TestMode bool
 	Classes  []string
 	Prompts  []string // of the classes, on a text-to-image base
@@ -34,7 +33,9 @@ type DatasetCard struct {
 	Notes    []string // sentences about how the images were sampled
 	// Pipeline has sentences about the pipeline of diffusers that the folder is; nil if it is none.
 	Pipeline []string
-	Parquet  string // the file that is read in the place of images/, if there is one
+	// Statement is the text of the privacy statement, which the card repeats unless it is a share's. It may be empty.
+	Statement string
+	Parquet   string // the file that is read in the place of images/, if there is one
 
 	Metadata     *images.Metadata // nil where an image has one label
 	Regions      regions.Schema
@@ -54,14 +55,13 @@ var (
 	}).Parse(datasetCardText))
 )
 
-// Write stores the card in a folder, with the privacy statement that is there. A README that is
-// no such card stays.
+// Write stores the card in a folder. A README that is no such card stays.
 func (c DatasetCard) Write(folder string) error {
 	path := filepath.Join(folder, DatasetCardFile)
 	if there, err := os.ReadFile(path); err == nil && !bytes.Contains(there, []byte("\ntags: [synthetic, dploda")) {
 		return nil
 	}
-	text, err := c.Text(folder)
+	text, err := c.Text()
 	if err != nil {
 		return err
 	}
@@ -69,11 +69,7 @@ func (c DatasetCard) Write(folder string) error {
 }
 
 // Text is what Write stores.
-func (c DatasetCard) Text(folder string) ([]byte, error) {
-	statement, err := os.ReadFile(filepath.Join(folder, StatementTextFile))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
+func (c DatasetCard) Text() ([]byte, error) {
 	n, counts := c.Origins.total(), make([]int, len(c.Classes))
 	for i := range n {
 		counts[c.Label(i)]++
@@ -85,12 +81,11 @@ func (c DatasetCard) Text(folder string) ([]byte, error) {
 		}
 	}
 	var card bytes.Buffer
-	err = datasetCard.Execute(&card, struct {
+	err := datasetCard.Execute(&card, struct {
 		DatasetCard
-		Columns   []string
-		Counts    []int
-		Balanced  bool
-		Statement string
-	}{c, columns, counts, slices.Max(counts)-slices.Min(counts) <= 1, string(statement)})
+		Columns  []string
+		Counts   []int
+		Balanced bool
+	}{c, columns, counts, slices.Max(counts)-slices.Min(counts) <= 1})
 	return card.Bytes(), err
 }

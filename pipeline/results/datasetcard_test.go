@@ -18,14 +18,14 @@ func TestDatasetCard(t *testing.T) {
 		"chosen when sampling": func(i int) int { return min(i, 2) + i/4 },
 	} {
 		folder := t.TempDir()
-		err1 := os.WriteFile(filepath.Join(folder, StatementTextFile), []byte("the statement"), 0o644)
-		err2 := DatasetCard{Run: "r", Classes: classes, Label: label, Origins: Origins{Drawn: 7}}.Write(folder)
-		card, err3 := os.ReadFile(filepath.Join(folder, DatasetCardFile))
+		unwritten := DatasetCard{Run: "r", Statement: "the statement", Classes: classes, Label: label, Origins: Origins{Drawn: 7}}.Write(folder)
+		card, unread := os.ReadFile(filepath.Join(folder, DatasetCardFile))
 		header, body, _ := strings.Cut(string(card), "\n---\n")
 		var parsed struct {
 			Configs []struct{ Features []struct{ Dtype any } }
 		}
-		if err := errors.Join(err1, err2, err3, yaml.Unmarshal([]byte(header), &parsed)); err != nil {
+		unparsed := yaml.Unmarshal([]byte(header), &parsed)
+		if err := errors.Join(unwritten, unread, unparsed); err != nil {
 			t.Fatal(err)
 		}
 		if got := fmt.Sprintf("%q", parsed.Configs[0].Features[1].Dtype); !strings.Contains(got, fmt.Sprintf("%q", classes)) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"text/template"
 
@@ -158,13 +157,13 @@ func (m *sharedModel) handOnStatement(folder string) (inShort string, err error)
 	if err != nil {
 		return "", err
 	}
-	for _, name := range []string{results.StatementFile, results.StatementTextFile} {
-		content, err := os.ReadFile(filepath.Join(m.share, name))
-		if errors.Is(err, fs.ErrNotExist) || disk.Exists(folder, name) {
+	files, err := m.statementFiles()
+	if err != nil {
+		return "", err
+	}
+	for name, content := range files {
+		if disk.Exists(folder, name) {
 			continue
-		}
-		if err != nil {
-			return "", err
 		}
 		if err := disk.Write(filepath.Join(folder, name), content); err != nil {
 			return "", err

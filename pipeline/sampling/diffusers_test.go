@@ -206,10 +206,10 @@ func TestAShareGetsThePipelineOfItsExport(t *testing.T) {
 			t.Errorf("share/ has another %s than the export", name)
 		}
 	}
-	card, err := results.DatasetCard{Classes: m.Classes, Pipeline: notes}.Text(r.share)
+	card, err := results.DatasetCard{Classes: m.Classes, Pipeline: notes}.Text()
 	must(t, err)
-	if _, code, _ := strings.Cut(string(card), "```python\n"); !strings.HasPrefix(code, "from diffusers") {
-		t.Errorf("the card begins with other code:\n%s", card)
+	if !strings.Contains(string(card), "```python\nfrom diffusers") {
+		t.Errorf("the card lacks the code that draws images:\n%s", card)
 	}
 	if _, err := openShared(r.files); err != nil {
 		t.Errorf("with the pipeline, the model does not open: %v", err)

@@ -41,6 +41,9 @@ func (m *sharedModel) open(ctx context.Context, s *results.Sampled, opts SampleO
 		return f, f.removeParts()
 	}
 	if err == nil {
+		f.statement, err = m.statementFiles()
+	}
+	if err == nil {
 		err = f.prepare(ctx, known, opts.Finish, obs)
 	}
 	if err == nil {

@@ -85,7 +85,7 @@ func (f *sampling) checkOutput(known *results.Sampled) error {
 	if err != nil {
 		return err
 	}
-	earlier := &sampling{Sampled: known, path: f.path}
+	earlier := &sampling{Sampled: known, path: f.path, statement: f.statement}
 	if !disk.Exists(f.path, disk.RecordFile) {
 		err = earlier.adopt(out, g)
 	} else {
@@ -105,7 +105,7 @@ func (f *sampling) adopt(out *disk.Output, g *sampler.Generator) error {
 	if f.Kept > 0 {
 		truncate(&written, f.Kept)
 	}
-	then := &sampling{Sampled: &written, path: f.path}
+	then := &sampling{Sampled: &written, path: f.path, statement: f.statement}
 	return out.Prepare(func(staging string) error {
 		if err := cmp.Or(images.WriteTables(filepath.Join(staging, imagesFolder), then.layout(g)), writeRegions(staging, then.layout(g), &written), then.writeCard(staging, g)); err != nil {
 			return err

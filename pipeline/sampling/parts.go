@@ -34,6 +34,7 @@ type sampling struct {
 	planned         int                   // the images before this call ended the sampling early
 	shard           *Shard                // nil: this process draws all
 	lock, shardLock *disk.Lock            // nil unless held
+	statement       map[string][]byte     // the files of the run's statement, which the folder has copies of
 	store           *parts.Store
 	parts           *parts.Images
 }
@@ -143,7 +144,7 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 		if err := cmp.Or(writeRegions(staging, f.layout(g), f.Sampled), f.writeCard(staging, g)); err != nil {
 			return err
 		}
-		if list, err = listStaged(f.path, staging); err != nil {
+		if list, err = listStaged(f.path, staging, f.statement); err != nil {
 			return err
 		}
 		return f.install(out, staging, g, obs)
@@ -195,7 +196,8 @@ func (f *sampling) writeCard(staging string, g *sampler.Generator) error {
 	} else if !slices.Contains(f.Formats, FormatFolder) {
 		return nil
 	}
-	text, err := card.Text(f.path)
+	card.Statement = string(f.statement[results.StatementTextFile])
+	text, err := card.Text()
 	if err != nil {
 		return err
 	}

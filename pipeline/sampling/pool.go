@@ -57,6 +57,8 @@ type PoolReport struct {
 	Statement *privacy.Combined `json:"statement"`
 	// Differences are sentences on the settings in which the runs' images differ.
 	Differences []string `json:"differences,omitempty"`
+
+	written map[string][]byte // the files that begin has put into Out
 }
 
 // Summary formats the report for people.

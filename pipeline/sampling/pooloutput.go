@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -56,11 +58,16 @@ func (r *PoolReport) begin() error {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(
-		os.MkdirAll(r.Out, 0o755),
-		disk.Write(path, plan),
-		disk.Write(filepath.Join(r.Out, results.StatementFile), statement),
-		disk.Write(filepath.Join(r.Out, results.StatementTextFile), text))
+	r.written = map[string][]byte{poolFile: plan, results.StatementFile: statement, results.StatementTextFile: text}
+	if err := os.MkdirAll(r.Out, 0o755); err != nil {
+		return err
+	}
+	for _, name := range []string{poolFile, results.StatementFile, results.StatementTextFile} {
+		if err := disk.Write(filepath.Join(r.Out, name), r.written[name]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // pooledSet holds the images of all runs, interleaved so that every stretch has the runs' proportions.
@@ -154,9 +161,10 @@ func (r *PoolReport) join(ctx context.Context, members []*member, obs watch.Obse
 		if err := writeRegions(staging, set.Layout, &s); err != nil {
 			return err
 		}
-		if list, err = listStaged(r.Out, staging); err != nil {
+		if list, err = listStaged(r.Out, staging, r.written); err != nil {
 			return err
 		}
+		maps.Copy(list, sums.Of(r.written)) // begin has written them anew
 		whole := slices.DeleteFunc(slices.Clone(r.Files), func(name string) bool { return slices.Contains(folders, name) })
 		if err := out.Install(whole...); err != nil {
 			return err
@@ -164,17 +172,18 @@ func (r *PoolReport) join(ctx context.Context, members []*member, obs watch.Obse
 		if err := mergeFolders(staging, r.Out, watch.Quiet{}); err != nil {
 			return err
 		}
-		if err := r.writeCard(set, members, &s); err != nil {
+		if err := r.writeCard(set, members, &s, list); err != nil {
 			return err
 		}
-		return r.completeList(list)
+		return r.completeList(list, members)
 	})
 	r.Files = append(r.Files, results.StatementTextFile)
 	return disk.ExplainFull(err)
 }
 
 // writeCard writes the data set card, without which Hugging Face datasets would also read the runs' own folders.
-func (r *PoolReport) writeCard(set *pooledSet, members []*member, s *results.Sampled) error {
+// It adds the card to the list.
+func (r *PoolReport) writeCard(set *pooledSet, members []*member, s *results.Sampled, list sums.List) error {
 	card := results.DatasetCard{
 		Run: s.Run, Classes: r.Classes, Label: set.Label, Metadata: set.Metadata, Regions: s.Regions,
 		Notes: slices.Concat(s.Conditions(), r.Differences),
@@ -189,5 +198,11 @@ func (r *PoolReport) writeCard(set *pooledSet, members []*member, s *results.Sam
 			addOrigins(&card, m.drawn)
 		}
 	}
+	card.Statement = string(r.written[results.StatementTextFile])
+	text, err := card.Text()
+	if err != nil {
+		return err
+	}
+	list[results.DatasetCardFile] = sha256.Sum256(text)
 	return card.Write(r.Out)
 }

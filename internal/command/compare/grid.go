@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/format/sums"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/method/stored"
 	"github.com/dploda/dploda/internal/run/runplan"
@@ -229,6 +230,14 @@ func (c *Cell) report() (*results.Report, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	// The comparison's own list will vouch for these figures. A stored cell may have no list.
+	list, err := sums.Read(filepath.Dir(path))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	if list != nil && !list.Vouches("report.json", content) {
+		return nil, fmt.Errorf("%s is damaged, or not the file that its run wrote; bring that back, or remove the cell's folder to run it anew", path)
 	}
 	report := new(results.Report)
 	if err := json.Unmarshal(content, report); err != nil {

@@ -118,6 +118,7 @@ var fileFormats = []fileFormat{
 	{nil, regexp.MustCompile(`^README\.md$`), note("card", "a description of the folder that it is in, such as a data set card")},
 	{nil, regexp.MustCompile(`^(metadata|origins)\.csv$`), note("image-table", "the labels or origins of the images beside it")},
 	{nil, regexp.MustCompile(`^SHA256SUMS$`), note("file-list", "the hashes of all other files in this folder, which 'dploda ledger verify' checks")},
+	{nil, regexp.MustCompile(`^\.gitattributes$`), note("git-attributes", "rules by which git leaves the files of this folder as they are")},
 	{nil, regexp.MustCompile(`^LICENSE-BASE\.txt$`), note("licence", "the licence of the base model")},
 	{nil, regexp.MustCompile(`^\.dploda\.sha256$`), note("record", "the hashes by which dploda tells its own files in this folder from yours")},
 	{nil, regexp.MustCompile(`^lock$`), note("lock", "a lock, held by the process that works in this folder")},

@@ -54,7 +54,7 @@ func (f *Folder) Archive(to io.Writer, stage string, earlier ...io.Reader) error
 		}
 	}
 	w := tar.NewWriter(to)
-	err := fs.WalkDir(os.DirFS(f.path), shareFolder, func(name string, d fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(f.aboveShare()), shareFolder, func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err == nil && d.IsDir() && archived[name]:
 			return fs.SkipDir
@@ -114,10 +114,10 @@ func digest(r io.Reader) ([]byte, error) {
 
 // Adopt writes what an archive of so many bytes holds and marks the stage as done.
 func (f *Folder) Adopt(stage string, archive io.Reader, size int64) error {
-	if _, err := Unpack(archive, size, f.path); err != nil {
+	if _, err := Unpack(archive, size, f.aboveShare()); err != nil {
 		return err
 	}
-	return f.MarkDone(stage)
+	return f.FinishStage(stage)
 }
 
 // Unpack writes what an archive of a run's share/, of so many bytes, holds below

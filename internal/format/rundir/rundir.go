@@ -9,7 +9,7 @@
 //	metrics.jsonl  one object a line
 //	run.log
 //	share/         what may be given away
-//	private/       mode 0700
+//	private/       mode 0700; until the run is complete, it has the originals of the files in share/
 //	lock           held by the process that works here
 package rundir
 
@@ -25,6 +25,7 @@ import (
 	"syscall"
 
 	"github.com/dploda/dploda/internal/format/owner"
+	"github.com/dploda/dploda/internal/format/sums"
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
@@ -32,6 +33,10 @@ import (
 type Folder struct {
 	path string
 	lock *disk.Lock
+
+	hasOriginals bool       // see UseOriginals
+	written      sums.List  // the record of the originals; nil if there is none yet
+	handedOut    *HandedOut // nil until this process has completed share/
 }
 
 // identity is run.json.
@@ -107,6 +112,7 @@ func Peek(path string) (*Folder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the run's folder cannot be read: %w", err)
 	}
+	f.hasOriginals = f.keepsOriginals()
 	_, err = ConfigHash(f.Path(identityFile), content)
 	return f, err
 }
@@ -218,8 +224,9 @@ func (f *Folder) Bind(configHash string) error {
 // config to be mended.
 func (f *Folder) begun() bool {
 	for _, part := range []string{stagesFolder, "private", "share"} {
-		entries, err := os.ReadDir(f.Path(part))
-		if err != nil || slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != owner.NotesFile }) {
+		entries, err := os.ReadDir(filepath.Join(f.path, part))
+		written := func(e fs.DirEntry) bool { return e.Name() != owner.NotesFile && e.Name() != originalsFolder }
+		if err != nil || slices.ContainsFunc(entries, written) {
 			return true
 		}
 	}
@@ -229,14 +236,32 @@ func (f *Folder) begun() bool {
 // Close releases the lock.
 func (f *Folder) Close() error { return f.lock.Close() }
 
-// Path is a file or folder inside the run folder.
+// Path is a file or folder inside the run folder. One in share/ is that of Share.
 func (f *Folder) Path(parts ...string) string {
-	return filepath.Join(append([]string{f.path}, parts...)...)
+	name := filepath.Join(parts...)
+	top, _, _ := strings.Cut(name, string(filepath.Separator))
+	if top == shareFolder {
+		return filepath.Join(f.aboveShare(), name)
+	}
+	return filepath.Join(f.path, name)
 }
 
-// Share is a path in the part that may leave.
+// aboveShare is the folder that has the share/ which the run writes and reads.
+func (f *Folder) aboveShare() string {
+	if f.hasOriginals {
+		return filepath.Join(f.path, "private", originalsFolder)
+	}
+	return f.path
+}
+
+// Share is where the run writes and reads a file that may leave. That is its original, after UseOriginals.
 func (f *Folder) Share(parts ...string) string {
-	return f.Path(append([]string{"share"}, parts...)...)
+	return f.Path(append([]string{shareFolder}, parts...)...)
+}
+
+// Shown is a path in the share/ that people see.
+func (f *Folder) Shown(parts ...string) string {
+	return filepath.Join(append([]string{f.path, shareFolder}, parts...)...)
 }
 
 // Private is a path in the part that must not leave.

@@ -16,8 +16,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/text/unicode/norm"
-
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
@@ -33,6 +31,15 @@ type Hash = [sha256.Size]byte
 // List has the hash of each file by its path within the folder, with slashes.
 type List map[string]Hash
 
+// Of lists files that are in memory.
+func Of(files map[string][]byte) List {
+	l := List{}
+	for name, content := range files {
+		l[name] = sha256.Sum256(content)
+	}
+	return l
+}
+
 // Names returns the paths of all that lies in a folder, apart from folders and the list. It follows no link.
 func Names(folder string) (names []string, err error) {
 	err = fs.WalkDir(os.DirFS(folder), ".", func(name string, d fs.DirEntry, err error) error {
@@ -47,7 +54,7 @@ func Names(folder string) (names []string, err error) {
 // Add hashes those of the named files that the folder has.
 func (l List) Add(folder string, names ...string) error {
 	for _, name := range names {
-		hash, err := hashFile(filepath.Join(folder, name))
+		hash, err := HashFile(filepath.Join(folder, name))
 		if err == nil {
 			l[name] = hash
 		} else if !errors.Is(err, fs.ErrNotExist) {
@@ -68,8 +75,8 @@ func (l List) AddAll(folder string) error {
 
 var errIrregular = errors.New("is no regular file")
 
-// hashFile follows a link, as sha256sum does: a download from a model hub consists of links.
-func hashFile(path string) (Hash, error) {
+// HashFile hashes a file. It follows a link, as sha256sum does: a download from a model hub consists of links.
+func HashFile(path string) (Hash, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // opening a pipe would never return
 		return Hash{}, fmt.Errorf("%s %w", path, errIrregular)
 	}
@@ -127,7 +134,10 @@ func Read(folder string) (List, error) {
 	if err != nil {
 		return nil, err
 	}
-	l, ok := parse(content)
+	if IsPointer(content) {
+		return nil, fmt.Errorf("%s %w", path, ErrPointer)
+	}
+	l, ok := parse(UnixLines(content)) // a name has no raw line end, so these are the carrier's
 	if !ok {
 		return nil, fmt.Errorf("%s is damaged or was edited: it is not a list as dploda writes it", path)
 	}
@@ -147,33 +157,4 @@ func Extend(folder string, names ...string) error {
 		return err
 	}
 	return l.Write(folder)
-}
-
-// Compare returns the files in which a folder differs from the list. It opens only what the folder holds, whatever
-// the list names.
-func (l List) Compare(folder string) (extra, missing, changed []string, _ error) {
-	names, err := Names(folder)
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	left := List{}
-	for name, hash := range l {
-		left[norm.NFC.String(name)] = hash // some file systems decompose accents
-	}
-	for _, name := range names {
-		want, listed := left[norm.NFC.String(name)]
-		if !listed {
-			extra = append(extra, name)
-			continue
-		}
-		delete(left, norm.NFC.String(name))
-		hash, err := hashFile(filepath.Join(folder, name))
-		if err != nil && !errors.Is(err, errIrregular) && !errors.Is(err, fs.ErrNotExist) {
-			return nil, nil, nil, err
-		}
-		if err != nil || hash != want {
-			changed = append(changed, name)
-		}
-	}
-	return extra, slices.Sorted(maps.Keys(left)), changed, nil
 }

@@ -28,6 +28,9 @@ func completed(
 	if err := exec.scheduler.once(ctx, folder, rundir.StageReport, nil); err != nil {
 		return nil, err
 	}
+	if err := folder.Conclude(); err != nil {
+		return nil, err
+	}
 	return report, ErrComplete
 }
 

@@ -21,13 +21,15 @@ type devices struct {
 	Evaluate []string                  `json:"evaluate"`
 }
 
+func devicesFile(stage string) string { return "devices-" + stage + ".json" }
+
 // recordDevices applies change to the current stage's devices file. It writes nothing if kinds is just the run's own
 // device type.
 func (d *dispatcher) recordDevices(kinds []string, change func(*devices)) error {
 	if len(kinds) == 0 || len(kinds) == 1 && slices.Equal(kinds, d.workers.home) {
 		return nil
 	}
-	file := "share/devices-" + d.partial.Stage + ".json"
+	file := "share/" + devicesFile(d.partial.Stage)
 	record := devices{Format: 1, Sample: map[string]map[string]int{}, Evaluate: []string{}}
 	if err := d.folder.ReadJSON(file, &record); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

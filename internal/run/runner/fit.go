@@ -91,7 +91,7 @@ func (s *privateSteps) take(ctx context.Context, stage string, given phase.Coord
 	if err := s.ledger.keep(c); err != nil {
 		return err
 	}
-	if err := s.folder.MarkDone(stage); err != nil {
+	if err := s.folder.FinishStage(stage); err != nil {
 		return err
 	}
 	// The private steps are over after the score, or after the fit if the run has no score or left a phase out (see narrowTo).

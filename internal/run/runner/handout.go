@@ -8,6 +8,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/run/report"
 	"github.com/dploda/dploda/internal/run/statedir"
 	"github.com/dploda/dploda/internal/system/clock"
@@ -18,24 +19,23 @@ import (
 // handOut ends share/: it lists the files, and has the ledger record the list's hash. A run that is killed on the way
 // has not marked its last stage, and writes and records all anew.
 func handOut(ctx context.Context, w workspace, out *report.Run, r recorder) error {
-	list, foreign, err := out.WriteList()
+	done, err := w.folder.HandOut()
 	if err != nil {
 		return err
 	}
-	if foreign > 0 {
-		w.obs.Note("share/ holds files that the run did not write: remove those that 'dploda ledger verify' names as extra")
+	if done.SetAside {
+		w.obs.Note("other files had taken the place of the run's own in share/: they are now in private/" + rundir.SetAsideFolder)
 	}
-	replaced, err := w.folder.Undate()
-	if err != nil {
-		return err
+	if done.Foreign {
+		w.obs.Note("share/ holds files that the run did not write, and does not verify: remove those that 'dploda ledger verify' names, and repeat this command")
 	}
-	if !replaced {
+	if done.Dated {
 		w.obs.Note("share/ keeps birth times that tell the run's duration: hand out a copy (cp -r)")
 	}
 	if !out.Recorded {
 		return nil
 	}
-	return r.record(ctx, list)
+	return r.record(ctx, done.List)
 }
 
 // A recorder writes the hash of a run's list of files into the ledger.

@@ -64,7 +64,7 @@ func (l *local) profile() profile {
 		workerThreads: threads,
 		workerCards:   runplan.Cards(l.spec.Workers),
 		probeThreads:  threads,
-		imageCopies:   1,
+		imageCopies:   2, // the originals, and those in share/
 		beginAnew:     "begin a new run with another --out",
 	}
 }

@@ -80,7 +80,7 @@ func (r *replicated) profile() profile {
 		storedConfig:  r.spec,
 		workerThreads: cmp.Or(r.spec.Workers.Threads, runtime.NumCPU()), // a worker has a machine to itself
 		probeThreads:  1,
-		imageCopies:   2, // the stage's archive is the second copy
+		imageCopies:   3, // the originals, those in share/, and the stage's archive
 		beginAnew:     "begin a new run with 'dploda submit --again'",
 		unattended:    true,
 	}

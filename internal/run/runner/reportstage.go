@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 	"github.com/dploda/dploda/internal/run/report/metrics"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/pipeline/sampling"
 )
 
 // reportInputs are what the report tells of, besides the files in the run folder.
@@ -36,9 +34,12 @@ func reportStage(ctx context.Context, w workspace, workers *workerPool, in repor
 		return err
 	})
 	if err == nil && written == nil { // another coordinator wrote it
-		return loadReport(w.folder)
+		written, err = loadReport(w.folder)
 	}
-	return written, err
+	if err != nil {
+		return nil, err
+	}
+	return written, w.folder.Conclude()
 }
 
 func writeReport(ctx context.Context, w workspace, d *dispatcher, in reportInputs) (*results.Report, error) {
@@ -90,36 +91,13 @@ func writeReport(ctx context.Context, w workspace, d *dispatcher, in reportInput
 	if err := out.Write(rep, statement); err != nil {
 		return nil, err
 	}
-	if s != nil {
-		if err := cmp.Or(writeCard(w, s.model, rep), metrics.AddSamples(w.folder)); err != nil {
-			return nil, err
-		}
+	if err := writeCard(w, s, rep, statement); err != nil {
+		return nil, err
+	}
+	if err := metrics.WriteEvents(w.folder); err != nil {
+		return nil, err
 	}
 	return rep, handOut(ctx, w, out, in.recorder)
-}
-
-// writeCard makes share/ a diffusers pipeline, and writes the card that describes the pipeline and the synthetic
-// images.
-func writeCard(w workspace, m *model, rep *results.Report) error {
-	pipeline, err := sampling.AddPipeline(w.folder.Share(), m.Generator, &m.recipe)
-	if err != nil {
-		return err
-	}
-	card := results.DatasetCard{
-		Run:          rep.Name,
-		Pipeline:     pipeline,
-		TestMode:     rep.TestMode,
-		Classes:      w.Classes,
-		Prompts:      m.Adapter.Spec.Prompts,
-		Label:        m.Class,
-		Origins:      rep.Origins(),
-		Public:       rep.PublicImages,
-		Notes:        append(m.Notes(), rep.Labels.Warnings()...),
-		Metadata:     m.Metadata(),
-		Regions:      w.Regions,
-		Proportional: m.Metadata() != nil,
-	}
-	return card.Write(w.folder.Share())
 }
 
 // addHistory says how long the run took, on how many workers, and what it survived.

@@ -130,6 +130,9 @@ func Run(ctx context.Context, spec *config.RunSpec, opts RunOptions, obs watch.O
 		return nil, remedyForOtherConfig(err, opts.Out, spec)
 	}
 	defer folder.Close()
+	if err := useOriginals(folder); err != nil {
+		return nil, err
+	}
 	if folder.Done(rundir.StageReport) {
 		return completed(ctx, resolved, opts, exec, folder)
 	}
@@ -214,7 +217,7 @@ func tidyRefusal(s *session, err error) error {
 	if !errors.As(err, &private) {
 		return err
 	}
-	_ = os.Remove(s.folder.Share()) // fails, as it should, unless the folder is empty
+	_ = os.Remove(s.folder.Shown()) // fails, as it should, unless the folder is empty
 	if !s.exec.unattended {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -73,8 +74,29 @@ func sampleStage(ctx context.Context, w workspace, workers *workerPool, m *model
 			return nil, err
 		}
 	}
-	s.count, err = loadEarlyEnd(w)
-	return s, err
+	if s.count, err = loadEarlyEnd(w); err != nil {
+		return nil, err
+	}
+	return s, s.rewrite(w.folder)
+}
+
+// rewrite makes the images' own files from their archive, if the run has lost them.
+func (s *samples) rewrite(folder *rundir.Folder) error {
+	if disk.Exists(folder.Share(rundir.ImagesFolder)) {
+		return nil
+	}
+	read, err := s.readArchive(folder)
+	if err != nil {
+		return nil // Then read draws them again.
+	}
+	set := images.Annotated{Set: read, Metadata: s.model.Metadata(), Regions: s.model.Regions()}
+	return writeImages(folder, set, images.Remote{})
+}
+
+// isOfImages reports whether writeImages writes the file of this name.
+func isOfImages(name string) bool {
+	top, _, _ := strings.Cut(name, "/")
+	return slices.Contains([]string{results.ArchiveFile, rundir.ImagesFolder, images.MasksFolder, images.BoxesCSV, images.PairsFile}, top)
 }
 
 func samplingClock(w workspace, workers *workerPool) (stop func()) {
@@ -133,12 +155,8 @@ func (s *samples) read(ctx context.Context, d *dispatcher) (dataset.Dataset, err
 		return s.inMemory, nil
 	}
 	d.obs.Stage("read the synthetic images")
-	shape, path := s.model.Base.Codec().Image, d.folder.Share(results.ArchiveFile)
-	layout := images.Layout{Images: s.count, C: shape.C, H: shape.H, W: shape.W, Classes: s.model.Classes}
-	read, err := s.model.collect(s.count, func(add func([]uint8) error) error {
-		_, err := images.ReadNPZ(path, layout, add)
-		return err
-	})
+	path := d.folder.Share(results.ArchiveFile)
+	read, err := s.readArchive(d.folder)
 	switch {
 	case err != nil:
 		d.obs.Note(fmt.Sprintf("%s cannot be read (%v): its images are drawn again", path, err))
@@ -150,6 +168,15 @@ func (s *samples) read(ctx context.Context, d *dispatcher) (dataset.Dataset, err
 	}
 	s.inMemory = read
 	return read, nil
+}
+
+func (s *samples) readArchive(folder *rundir.Folder) (dataset.Dataset, error) {
+	shape := s.model.Base.Codec().Image
+	layout := images.Layout{Images: s.count, C: shape.C, H: shape.H, W: shape.W, Classes: s.model.Classes}
+	return s.model.collect(s.count, func(add func([]uint8) error) error {
+		_, err := images.ReadNPZ(folder.Share(results.ArchiveFile), layout, add)
+		return err
+	})
 }
 
 // checkDisk refuses to draw images that the disk has no room for. They are stored once as raw parts, and copies times

@@ -101,7 +101,7 @@ func (j *ledSampleJob) lead(ctx context.Context) (err error) {
 		_, err = sampling.Sample(ctx, opts, j.obs)
 	}
 	if err == nil {
-		err = sums.Extend(share, RetrainedReportFile, "devices-"+rundir.StageSample+".json")
+		err = sums.Extend(share, RetrainedReportFile, devicesFile(rundir.StageSample))
 	}
 	if err == nil && planned > 0 && j.Sampled != nil {
 		err = j.Sampled(share, planned)
@@ -117,7 +117,8 @@ func (j *ledSampleJob) checkRoom(opts sampling.SampleOptions) (int, error) {
 		return 0, err
 	}
 	asked := &runplan.Plan{Run: phase.Run{Base: in.Base, Spec: &config.RunSpec{Sample: config.Sample{Images: in.Images}}}}
-	if err := checkDisk(asked, j.folder, j.exec.profile().imageCopies, j.partial.Bytes()); err != nil {
+	const copies = 2 // those in share/, and the stage's archive
+	if err := checkDisk(asked, j.folder, copies, j.partial.Bytes()); err != nil {
 		return 0, fmt.Errorf("%v, or ask for fewer", err) // not %w: the job would wait for room, and hold up the queue
 	}
 	return in.Images, nil

@@ -52,7 +52,7 @@ func (w *workerPool) once(ctx context.Context, in workspace, stage string, do fu
 		if err := do(ctx, &dispatcher{w, partial, in.folder, in.obs}); err != nil {
 			return err
 		}
-		return in.folder.MarkDone(stage)
+		return in.folder.FinishStage(stage)
 	})
 }
 

@@ -12,10 +12,14 @@ import numpy as np
 from numpy.typing import NDArray
 
 Arrays = dict[str, NDArray[Any]]
+LFS_POINTER = b"version https://git-lfs.github.com/spec/v1"
 ADD_NPZ = "`dploda sample --format npz`, with its other flags as before, writes samples.npz at no cost in privacy"
 
 
 def load(path: Path) -> Arrays:
+    with path.open("rb") as file:
+        if file.read(len(LFS_POINTER)) == LFS_POINTER:
+            raise ValueError(f"{path} is a Git LFS pointer, and not the file itself: install Git LFS and run 'git lfs pull' in the clone")
     with np.load(path) as arrays:
         return dict(arrays)
 

@@ -125,12 +125,13 @@ class Share:
         return dict(json.loads((self.folder / "privacy.json").read_bytes()))
 
     def verify(self) -> dict[str, Any]:
-        """Recomputes the statement from the ledger, and returns the checks. Raises Error unless all hold.
+        """Checks the files, recomputes the statement from the ledger, and returns the checks. Raises Error unless all hold.
 
+        Without a ledger, given or beside the folder, it checks only the files, and "ledger" in the result is empty.
         Of several shares it returns each one's checks under "shares".
         """
         ledger = [] if self.ledger is None else [f"--ledger={self.ledger}"]
-        checks = [dict(json.loads(command("ledger", "verify", each / "privacy.json", "--json", *ledger))) for each in self.folders]
+        checks = [dict(json.loads(command("ledger", "verify", each, "--json", *ledger))) for each in self.folders]
         return checks[0] if len(checks) == 1 else {"verified": all(each["verified"] for each in checks), "shares": checks}
 
 

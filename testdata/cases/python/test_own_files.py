@@ -76,7 +76,12 @@ def test_a_run_that_goes_on_keeps_the_files_in_its_share() -> None:
     assert dploda("run", "tiny.yaml", "--out", "out")[0] == 0
     for stage in "sample", "report":  # as if it had been killed before these marks
         os.remove(f"out/stages/{stage}")
-    assert beside([f"share/{name}" for name in [*STRAYS, "README.md", "images/ring/000000.json"]], "run tiny.yaml --out out")[0] == 0
+    mine = [f"share/{name}" for name in [*STRAYS, "README.md", "images/ring/000000.json"]]
+    assert beside(mine, "run tiny.yaml --out out")[0] == 0
+    assert dploda("ledger", "verify", "out/share")[0] != 0
+    for name in mine:
+        os.remove(f"out/{name}")
+    assert dploda("run", "tiny.yaml", "--out", "out")[0] == 0 == dploda("ledger", "verify", "out/share")[0]
 
 
 def test_a_comparison_keeps_other_plots() -> None:

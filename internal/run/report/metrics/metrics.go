@@ -84,10 +84,15 @@ func each(path string, do func(Numbered) error) error {
 // OpenEvents opens the event file with all that metrics.jsonl holds, and returns its last step. The
 // file is a function of that and of samples.png: whoever opens it writes it from these again.
 func OpenEvents(folder *rundir.Folder) (events *tfevents.File, last uint64, err error) {
-	path := folder.Share(rundir.EventsFile)
-	if events, err = tfevents.Open(path); err != nil {
+	return openEvents(folder, folder.Shown(rundir.EventsFile)) // where TensorBoard follows the run
+}
+
+func openEvents(folder *rundir.Folder, path string) (*tfevents.File, uint64, error) {
+	events, err := tfevents.Open(path)
+	if err != nil {
 		return nil, 0, rundir.Explain(path, err)
 	}
+	var last uint64
 	err = each(folder.Path("metrics.jsonl"), func(m Numbered) error {
 		last = m.Step
 		return rundir.Explain(path, events.Append(m.Event()))
@@ -99,13 +104,16 @@ func OpenEvents(folder *rundir.Folder) (events *tfevents.File, last uint64, err 
 	return events, last, nil
 }
 
-// AddSamples adds the synthetic images to the event file, at the last step.
-func AddSamples(folder *rundir.Folder) error {
-	events, last, err := OpenEvents(folder)
+// WriteEvents writes the event file that is handed out. It has the synthetic images, if there are any, at the last step.
+func WriteEvents(folder *rundir.Folder) error {
+	events, last, err := openEvents(folder, folder.Share(rundir.EventsFile))
 	if err != nil {
 		return err
 	}
 	content, err := os.ReadFile(folder.Share(results.SamplesFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return rundir.Explain(folder.Share(rundir.EventsFile), events.Close())
+	}
 	if err == nil {
 		var size image.Config
 		if size, err = png.DecodeConfig(bytes.NewReader(content)); err == nil {
