@@ -106,7 +106,7 @@ func (r *Report) retrainingTime(c *Classifier) string {
 
 // Unmeasured reports that the run has no accuracy on real images, noisy or exact.
 func (r *Report) Unmeasured() bool {
-	return r.Score == nil && r.ClassifierAccuracy == nil && !r.Labels.Measured() && r.Segmentation == nil
+	return r.Score == nil && r.ClassifierAccuracy == nil && !r.Labels.Measured() && r.Segmentation == nil && !r.Curves.Measured()
 }
 
 // RetrainedFile is the classifier of `dploda retrain`. The statement has the hash of another file as ClassifierFile.

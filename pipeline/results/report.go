@@ -40,6 +40,8 @@ type Report struct {
 	Labels Labels `json:"labels,omitempty"`
 	// Segmentation is there where a run with masks or boxes was tested on real ones.
 	Segmentation *Segmentation `json:"segmentation,omitempty"`
+	// Curves has the direct classifier's AUC and sensitivity for each label, where the score has found them.
+	Curves *Curves `json:"curves,omitempty"`
 
 	// EndedShort lists the phases that released fewer steps than planned.
 	EndedShort []ShortPhase `json:"ended_short,omitempty"`
@@ -204,6 +206,7 @@ func (r *Report) SharedSummary(runDir string) string {
 	if advice := r.advice(runDir); advice != "" {
 		fmt.Fprintf(&b, "  %s\n", advice)
 	}
+	b.WriteString(r.Curves.Text())
 	b.WriteString(r.Labels.Text())
 	if r.EpsilonSpent != nil {
 		line("privacy spent", "ε %s of %g at δ %g", privacy.UpTo(2, *r.EpsilonSpent), r.EpsilonBudget, r.Delta)

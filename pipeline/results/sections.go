@@ -17,6 +17,7 @@ type (
 	AUC          = section.AUC
 	Verdict      = section.Verdict
 	Segmentation = section.Segmentation
+	Curves       = section.Curves
 	Dice         = section.Dice
 	KindDice     = section.KindDice
 )

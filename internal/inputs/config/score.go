@@ -20,7 +20,13 @@ type Score struct {
 	// Parallel composes the score in parallel with training: it gets nearly all of privacy.epsilon, and takes none from
 	// the other phases. Under replace-one, and on the test images of groups, it is composed in sequence all the same.
 	Parallel bool `yaml:"parallel"`
+	// Specificity, unless it is 0, makes the score also find the AUC of a direct classifier of the encoder's features, and
+	// its sensitivity at this specificity, for each label. It takes no more ε, and the accuracies get more noise.
+	Specificity float64 `yaml:"specificity"`
 }
+
+// UsualSpecificity is the one at which sensitivities are given, unless another is asked for.
+const UsualSpecificity = 0.9
 
 // DefaultScore returns the defaults of the section score.
 func DefaultScore() *Score { return &Score{HeldOut: 0.1, Epsilon: 0.3} }
@@ -28,6 +34,7 @@ func DefaultScore() *Score { return &Score{HeldOut: 0.1, Epsilon: 0.3} }
 func (s Score) check(c *checker) {
 	c.require("score.held_out", s.HeldOut > 0 && s.HeldOut <= 0.5, "must be more than 0 and at most 0.5, not %v", s.HeldOut)
 	c.require("score.epsilon", s.Epsilon > 0 && s.Epsilon <= 1000, "must be more than 0 and at most 1000, not %v", s.Epsilon)
+	c.decay("score.specificity", s.Specificity)
 }
 
 // Nominal returns the declared number of units that the run trains on: data_share of those that are not held out. Like
@@ -86,6 +93,7 @@ func (r *RunSpec) checkParts(c *checker) {
 			c.require("score.test_images", r.Data.Kind != KindFolder || r.Data.Split.HasTest(), "needs data.split to declare the test images")
 		}
 		c.require("score.held_out", r.Score.TestImages || r.NominalHeldOut() > 0, "leaves none of the %d declared %s to be held out", r.Data.NominalSize, r.Data.counted())
+		c.require("score.specificity", r.Score.Specificity > 0 || !r.Direct.IsLinear() || len(r.Data.Attributes) == 0, "must be given for a direct run with data.attributes, such as 0.9")
 		c.require("score", r.hasModelToScore(), "counts what the first of evaluate.classifiers gets right, and there is none")
 	}
 	c.require("finetune.batch", r.Nominal() == r.Data.NominalSize || r.Finetune.Batch <= r.Nominal(),

@@ -540,6 +540,7 @@ var fields = map[string]map[string]string{
 		"PlannedImages int":                setting,
 		"EndedShort []ShortPhase":          counter,
 		"Labels Labels":                    "a results.Label each",
+		"Curves *Curves":                   "a results.Curves",
 		"Segmentation *Segmentation":       "a results.Segmentation",
 		"Score *Score":                     "a results.Score",
 		"PublicImages *PublicImages":       "of the released teacher and the base",
@@ -604,6 +605,23 @@ var fields = map[string]map[string]string{
 		"Dice *Dice":       "a results.Dice",
 		"Fixed *Dice":      "a results.Dice",
 		"Kinds []KindDice": "a kind's name and a results.Dice each",
+	},
+	"internal/phase/section.Curves": {
+		"Specificity float64": setting,
+		"Rows []Curve":        "a section.Curve each",
+	},
+	"internal/phase/section.Curve": {
+		"Label string":        setting,
+		"Value string":        setting,
+		"With float64":        released,
+		"Without float64":     released,
+		"AUC *Figure":         "a section.Figure",
+		"Sensitivity *Figure": "a section.Figure",
+		"Threshold *float32":  "of a recipient's own images; a report has none",
+	},
+	"internal/phase/section.Figure": {
+		"Value float64":     released,
+		"Interval Interval": released,
 	},
 	"internal/phase/section.Dice": {
 		"Value float64": "of released sums, or of images declared public",

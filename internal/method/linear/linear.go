@@ -3,7 +3,6 @@
 package linear
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -87,12 +86,7 @@ func newLinear(r *phase.Run, image [3]int) (*linear, error) {
 		s.Encoder.Source = source
 	}
 	s.ByPlane = r.Spec.Data.Slices.Plane == config.AllPlanes && r.Spec.Sites == nil // each site may cut in its own way
-	if len(r.Classes) > 1 {
-		s.Labels = []linearmodel.Label{{Name: cmp.Or(r.Spec.JointData().Table.Label, "class"), Values: r.Classes}}
-	}
-	for _, a := range r.Attributes {
-		s.Labels = append(s.Labels, linearmodel.Label{Name: a.Name, Values: a.Values})
-	}
+	s.Labels = linearmodel.LabelsOf(r)
 	if len(s.Labels) == 0 || len(r.Classes) > maxClasses || max(image[1], image[2]) > statistics.MaxSide {
 		return nil, fmt.Errorf("a linear classifier needs 2 to %d classes or further labels, and sides of at most %d pixels", maxClasses, statistics.MaxSide)
 	}

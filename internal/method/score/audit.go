@@ -22,7 +22,8 @@ import (
 type variant struct {
 	name                   string
 	classes, labels, kinds int
-	linear                 bool
+	linear, curves         bool
+	direct                 bool // the direct classifier is the run's only model
 }
 
 func (v variant) of(trainer phase.Method) phase.Method {
@@ -38,6 +39,13 @@ func (v variant) of(trainer phase.Method) phase.Method {
 		}
 		if v.linear {
 			r.Spec.Guide, r.Encoder = &config.Guide{LinearShare: 0.1}, vit.Random(1)
+		}
+		if v.direct {
+			r.Spec.Direct.Kind = config.DirectLinear
+			r.Encoder = vit.Random(1)
+		}
+		if v.curves {
+			r.Spec.Score.Specificity = config.UsualSpecificity
 		}
 		p, err := newPhase(r)
 		r.Phases[len(r.Phases)-1] = &withModels{p, sync.OnceValues(func() (phase.Models, error) { return randomModels(r) })}
@@ -56,18 +64,24 @@ func (p *withModels) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Lear
 	if err != nil {
 		return nil, err
 	}
-	models.Classifier = c.Classifier
+	if models.Classifier == nil {
+		models.Classifier = c.Classifier
+	}
 	return p.Phase.Learner(m, &phase.Coordinator{Classifier: models.Parameters()})
 }
 
 func randomModels(r *phase.Run) (m phase.Models, err error) {
+	if r.Spec.Direct.IsLinear() {
+		m.Classifier, err = randomLinear(r)
+		return m, err
+	}
 	if len(r.Attributes) > 0 {
 		m.Probe, err = randomProbe(r)
 	}
 	if !r.Regions.Empty() && err == nil {
 		m.Segmenter, err = randomSegmenter(r)
 	}
-	if r.ScoresLinear() && err == nil {
+	if r.HasLinearModel() && err == nil {
 		m.Linear, err = randomLinear(r)
 	}
 	return m, err
@@ -75,8 +89,9 @@ func randomModels(r *phase.Run) (m phase.Models, err error) {
 
 func randomLinear(r *phase.Run) ([]byte, error) {
 	e := r.Encoder
+	labels := linearmodel.LabelsOf(r)
 	m := linearmodel.New(linearmodel.Settings{
-		Labels: []linearmodel.Label{{Values: r.Classes}}, Image: r.Base.Traits.Image,
+		Labels: labels, Image: r.Base.Traits.Image,
 		Encoder: linearmodel.Encoder{Hash: e.Hash, Layers: []int{e.Layers}, Width: e.Width, Size: [2]int{e.Patch, e.Patch}},
 	})
 	draws.New(draws.SeedKey(0, "audited classifier")).Stream(0, 0, draws.Noise).Normals(m.Weights)

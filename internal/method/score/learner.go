@@ -53,7 +53,16 @@ func (l *learner) UnmarshalState(state []byte) error {
 }
 
 func (l *learner) Save(out *phase.Output) error {
-	if len(l.run.Attributes) > 0 {
+	if l.run.ScoresCurves() {
+		curves, err := l.curves()
+		if err != nil {
+			return err
+		}
+		if err := out.Folder.WriteJSON(curvesFile, curves); err != nil {
+			return err
+		}
+	}
+	if l.run.ScoresProbe() {
 		rows, err := l.labels()
 		if err != nil {
 			return err
@@ -90,7 +99,8 @@ func (l *learner) segmentation() *section.Segmentation {
 	if extension == nil {
 		return nil
 	}
-	return segmenter.For(l.run).Estimate(extension[linearDim(l.run)+labelprobe.For(l.run).Dim():], sigma)
+	spec := segmenter.For(l.run)
+	return spec.Estimate(extension[linearDim(l.run)+probeDim(l.run):][:spec.Dim()], sigma)
 }
 
 // score is nil without a release, or without a class.

@@ -1,6 +1,6 @@
 // Package score is the phase that releases noisy counts, by class, of the held-out units that the
 // run's classifier gets right and wrong, and likewise for its direct classifier. With several labels, the same release has the histograms of package labelprobe,
-// and with masks or boxes the overlaps of package segmenter.
+// and with masks or boxes the overlaps of package segmenter. With score.specificity it has the histograms of package roc.
 package score
 
 import (
@@ -32,6 +32,8 @@ func AuditedOn(trainer phase.Method) phase.Method {
 			variant{name: "score of regions", classes: 1, kinds: 1}.of(trainer),
 			variant{name: "score of regions and labels", classes: 2, labels: 2, kinds: regions.MaxKinds}.of(trainer),
 			variant{name: "score of two classifiers", classes: 2, linear: true}.of(trainer),
+			variant{name: "score with curves", classes: 2, labels: 2, linear: true, curves: true}.of(trainer),
+			variant{name: "score of a direct run's curves", classes: 2, labels: 2, direct: true, curves: true}.of(trainer),
 		}}
 }
 
@@ -125,7 +127,7 @@ func (p *score) Forecast() (f phase.Forecast) {
 	if p.classDim > 0 {
 		f.Notes = append(f.Notes, p.classNote())
 	}
-	if len(p.run.Attributes) > 0 {
+	if p.run.ScoresProbe() {
 		f.Notes = append(f.Notes, labelsNote(p.run))
 	}
 	if !p.run.Regions.Empty() {
@@ -156,7 +158,12 @@ func (p *score) classNote() string {
 }
 
 func (p *score) Report(_ context.Context, o *phase.Outcome) (s section.Section, _ error) {
-	if len(p.run.Attributes) > 0 {
+	if p.run.ScoresCurves() {
+		if err := o.Folder.ReadJSON(curvesFile, &s.Curves); err != nil {
+			return s, err
+		}
+	}
+	if p.run.ScoresProbe() {
 		if err := o.Folder.ReadJSON(labelsFile, &s.Labels); err != nil {
 			return s, err
 		}

@@ -1,12 +1,14 @@
 package linearmodel
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/internal/phase/statistics"
 )
@@ -37,6 +39,18 @@ const AdaptedNotice = "This classifier was adapted to further images without dif
 type Label struct {
 	Name   string   `json:"name"`
 	Values []string `json:"values"`
+}
+
+// LabelsOf returns those that a run's classifier learns.
+func LabelsOf(r *phase.Run) []Label {
+	var labels []Label
+	if len(r.Classes) > 1 {
+		labels = []Label{{Name: cmp.Or(r.Spec.JointData().Table.Label, "class"), Values: r.Classes}}
+	}
+	for _, a := range r.Attributes {
+		labels = append(labels, Label{Name: a.Name, Values: a.Values})
+	}
+	return labels
 }
 
 func (m *Model) tensors() []safetensors.Tensor {

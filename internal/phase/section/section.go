@@ -14,6 +14,7 @@ type Section struct {
 	Score        *Score
 	Labels       Labels
 	Segmentation *Segmentation
+	Curves       *Curves
 }
 
 // Phase is what a private phase says of itself.

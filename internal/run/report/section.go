@@ -22,6 +22,7 @@ func addSection(r *results.Report, phase string, s section.Section) {
 		}
 	}
 	r.Score = cmp.Or(s.Score, r.Score)
+	r.Curves = cmp.Or(s.Curves, r.Curves)
 	r.Segmentation = cmp.Or(s.Segmentation, r.Segmentation)
 	if s.Labels != nil {
 		r.Labels = s.Labels

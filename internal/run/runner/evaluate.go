@@ -116,10 +116,10 @@ func scoredModels(w workspace) (_ []byte, err error) {
 	}
 	m := phase.Models{
 		Segmenter:  read(!w.Regions.Empty(), segmenter.File),
-		Probe:      read(len(w.Attributes) > 0, labelprobe.File),
-		Classifier: read(w.ScoresClassifier(), results.ClassifierFile),
+		Probe:      read(w.ScoresProbe(), labelprobe.File),
+		Classifier: read(w.ScoresClassifier() || w.Spec.Direct.IsLinear(), results.ClassifierFile),
 	}
-	if w.ScoresLinear() {
+	if w.HasLinearModel() {
 		m.Linear = append([]byte{}, read(disk.Exists(w.folder.Share(linearmodel.File)), linearmodel.File)...)
 	}
 	return m.Parameters(), err

@@ -58,6 +58,7 @@ func (d *draft) setDirectLinear() {
 	s.Finetune.Batch = min(phase.UsualBatch, s.Nominal())
 	s.Finetune.Steps = linearSteps
 	s.EncoderFolder = d.encoder.folder
+	d.scoreCurves()
 	d.tuned = s.Clone()
 }
 

@@ -122,6 +122,7 @@ func (d *draft) addEncoder(ctx context.Context, a allocation) error {
 		d.notes = append(d.notes, problem.UsesEncoder.Errorf("the classifier uses DINOv2 (%s), which must not have been trained on your images", d.encoder.description))
 		return nil
 	}
+	d.scoreCurves()
 	d.settings.EncoderFolder = d.encoder.folder
 	if err := withEncoder(d.run(), d.encoder.name); err != nil {
 		return err

@@ -30,6 +30,9 @@ func (d *draft) chooseSettings() error {
 		d.settings.Mixture = config.DefaultMixture()
 	}
 	recommendScore(r, d.testUnits, d.grouping != dataset.Grouping{}, d.Proposal)
+	if d.sites != nil { // which agree on one score before they choose the encoder
+		d.scoreCurves()
+	}
 	d.settings.Score = cmp.Or(d.jointScore, d.settings.Score)
 	if d.Method == methodDirect {
 		return d.chooseDirect()
@@ -37,6 +40,16 @@ func (d *draft) chooseSettings() error {
 	err := setTuned(r, d.grouped())
 	d.tuned = d.settings.Clone()
 	return err
+}
+
+// scoreCurves lets the score, if there is one, find the AUC and the sensitivity of the encoder's direct classifier.
+func (d *draft) scoreCurves() {
+	if d.settings.Score == nil || d.jointScore != nil {
+		return
+	}
+	score := *d.settings.Score // which copies of the draft share
+	score.Specificity = config.UsualSpecificity
+	d.settings.Score = &score
 }
 
 // run shares the draft's settings.
