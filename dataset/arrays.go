@@ -31,12 +31,17 @@ type labelled struct {
 	// slices take the place of the shape and the pixels in an array of volumes, which has perVolume of them for each.
 	slices    []codec.Image
 	perVolume int
+	// values is set where pixels holds the array's own numbers, and not a byte for each.
+	values *arrayValues
 }
 
 // picture is image i.
 func (l *labelled) picture(i int) codec.Image {
 	if l.slices != nil {
 		return l.slices[i]
+	}
+	if l.values != nil {
+		return l.values.picture(l, i)
 	}
 	n := l.c * l.h * l.w
 	var stored []uint8
@@ -88,6 +93,15 @@ func (a *npy) images(most int64, declared codec.Slices) (*labelled, error) {
 	if declared.Count > 0 {
 		return a.volumes(most, declared)
 	}
+	l, err := a.checkedShape(most)
+	if err != nil {
+		return nil, err
+	}
+	return a.asBytes(l, a.Each)
+}
+
+// checkedShape is imageShape, for an array that has pixels and takes at most so many bytes.
+func (a *npy) checkedShape(most int64) (*labelled, error) {
 	l, err := a.imageShape()
 	switch n := a.Count(); {
 	case err != nil:
@@ -97,8 +111,13 @@ func (a *npy) images(most int64, declared codec.Slices) (*labelled, error) {
 	case int64(n) > most:
 		return nil, fmt.Errorf("announces %d bytes, more than its file can well hold", n)
 	}
+	return l, nil
+}
+
+// asBytes gives l its pixels. each hands over the array's values, some at a time.
+func (a *npy) asBytes(l *labelled, each func(func(values []byte) error) error) (*labelled, error) {
 	s := toBytes{array: a, pixels: &spool.Buffer{}}
-	if err := a.Each(s.add); err != nil {
+	if err := each(s.add); err != nil {
 		return nil, err
 	}
 	if l.pixels = s.pixels; a.Fortran && l.steps != [4]int{} {

@@ -79,7 +79,11 @@ func (l *labelled) count() int {
 	if l.slices != nil {
 		return len(l.slices) / l.perVolume
 	}
-	return l.pixels.Len() / (l.c * l.h * l.w)
+	size := l.c * l.h * l.w
+	if l.values != nil {
+		size *= l.values.array.Width
+	}
+	return l.pixels.Len() / size
 }
 
 // labelSlices turns a label for each volume into one for each slice.

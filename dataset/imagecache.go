@@ -106,6 +106,7 @@ const (
 	flagVolume                 // it is the first slice that is read of a file with several
 	flagMask                   // it looks like a segmentation mask
 	flagContinuous             // it has continuous tones, as a photograph or a scan
+	flagBlanked                // the window leaves nothing to see of it; only OpenUnlabelled finds this
 )
 
 // decoded is an image after its transform, or why it cannot be used.

@@ -128,5 +128,5 @@ func aboutSeries(found, read []SeriesKind, without int) error {
 	if without > 0 {
 		text += "; nothing is read of " + terminal.Count(without, "study")
 	}
-	return problem.SkippedDICOM.New(text)
+	return problem.SeriesRead.New(text)
 }

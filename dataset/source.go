@@ -47,6 +47,8 @@ type Source struct {
 	Cohort string
 	// Read, unless it is nil, is told how many files of KindFolder have been read, and of how many.
 	Read func(done, of int)
+
+	foreign *foreignReader // of OpenUnlabelled
 }
 
 // Opened is a data set in memory with what its owner may want to know of it.
@@ -335,13 +337,13 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 	}
 	o.tags, o.tagsKey = k.tags(), s.Kept.Key
 	if n := len(o.LeftOut); n > 0 && !s.LeaveOut {
-		return nil, refuse(s.Folder, o.LeftOut)
+		return nil, &UnusableError{s.Folder, o.LeftOut}
 	}
 	if i := slices.IndexFunc(o.LeftOut, func(f Unreadable) bool { return f.Reason == layout.Contested }); i >= 0 {
 		return nil, problem.RowOfSeveral.Errorf("%s in %s %s; such files cannot be left out", o.LeftOut[i].File, s.Folder, layout.Contested)
 	}
 	if len(o.Names) == 0 {
-		return nil, problem.Damaged.Errorf("%s has no image that can be used: put image files into DIR/CLASS", s.Folder)
+		return nil, problem.Damaged.Errorf("%s %w: put image files into DIR/CLASS", s.Folder, ErrNoImage)
 	}
 	if err := s.findStudies(o, planes); err != nil {
 		return nil, err
@@ -382,6 +384,9 @@ func isRare(flags uint8) bool { return flags&flagRare != 0 }
 
 // transformed is what is made of the image in a file.
 func (s Source) transformed(p codec.Image) (d decoded, err error) {
+	if s.foreign != nil {
+		return s.foreign.transformed(s, p)
+	}
 	if d.Entry.Grid = p.Grid(); p.Orientation != 0 {
 		d.Flags |= flagUnrotated
 	}
@@ -406,8 +411,18 @@ func (s Source) transformed(p codec.Image) (d decoded, err error) {
 	return d, err
 }
 
-// refuse names the first file that cannot be used.
-func refuse(folder string, files []Unreadable) error {
+// An UnusableError refuses the files of a folder that cannot be used. There is at least one.
+type UnusableError struct {
+	Folder string
+	Files  []Unreadable
+}
+
+// Kind is that of the first file's reason.
+func (e *UnusableError) Kind() problem.Kind { return e.Files[0].Kind }
+
+// Error names the first file.
+func (e *UnusableError) Error() string {
+	files := e.Files
 	more := ""
 	if n := len(files) - 1; n > 0 {
 		more = fmt.Sprintf(" (and %d more cannot be used)", n)
@@ -416,8 +431,8 @@ func refuse(folder string, files []Unreadable) error {
 	if strings.Contains(files[0].Reason, ": ") { // it names its own
 		remedy = ";"
 	}
-	return files[0].Kind.Errorf("%s in %s %s%s%s or leave such files out with data.unusable: leave_out; 'dploda inspect data %s' lists them",
-		files[0].File, folder, files[0].Reason, more, remedy, terminal.Quote(folder))
+	return fmt.Sprintf("%s in %s %s%s%s or leave such files out with data.unusable: leave_out; 'dploda inspect data %s' lists them",
+		files[0].File, e.Folder, files[0].Reason, more, remedy, terminal.Quote(e.Folder))
 }
 
 // errChanged names no file: unlike Open's errors it may be read by anybody.

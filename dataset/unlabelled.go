@@ -1,117 +1,177 @@
 package dataset
 
 import (
-	"fmt"
-	"io/fs"
+	"errors"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 
+	"github.com/dploda/dploda/internal/data/archive"
 	"github.com/dploda/dploda/internal/data/codec"
+	"github.com/dploda/dploda/internal/data/datadir"
+	"github.com/dploda/dploda/internal/data/layout"
+	"github.com/dploda/dploda/internal/data/problem"
 )
 
-// ReadUnlabelled reads and transforms one image file, all those below a folder, or the array of a .npy or .npz file. It
-// returns the images with their paths in the folder, or their indices in the array. All have the one class "".
-func (t Transform) ReadUnlabelled(path string) (_ *Memory, names []string, _ error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return nil, nil, err
-	}
-	folder, root := path, "."
-	if !info.IsDir() {
-		folder, root = filepath.Dir(path), filepath.Base(path)
-	}
-	if ext := filepath.Ext(root); ext == ".npy" || ext == ".npz" {
-		return t.readArray(folder, root)
-	}
-	files := os.DirFS(folder)
-	if names, err = imagesBelow(files, root); err != nil {
-		return nil, nil, fmt.Errorf("%s: %w", folder, err)
-	}
-	if len(names) == 0 {
-		return nil, nil, fmt.Errorf("%s has no image: give a folder of image files, one such file, or an array as .npy or .npz", path)
-	}
-	b := builder{transform: t}
-	for i, p := range inOrder(len(names), func(i int) decoded { return t.decodeFile(files, names[i]) }) {
-		if p.err != nil {
-			return nil, nil, fmt.Errorf("%s in %s %w", names[i], folder, p.err)
-		}
-		if err := b.take(names[i], p, 0); err != nil {
-			return nil, nil, err
-		}
-	}
-	m, err := b.memory([]string{""})
-	return m, names, err
+// Unlabelled are the images of somebody who has a run's settings for reading, but not its layout. All have the one class "".
+// Their Names are their paths in the folder, or their indices in an array.
+type Unlabelled struct {
+	*Opened
+	// Others are the files that are no images, but for notes, tables and hidden files.
+	Others []string
+	// Series say which kinds of DICOM series were found and read, if there are several.
+	Series problem.Notes
+	// Inverted is the number of images that were inverted for Foreign.LowestIsWhite.
+	Inverted int
+
+	listed []string
 }
 
-// imagesBelow lists the image files in the order of their paths. It follows links, and skips hidden files and folders.
-func imagesBelow(files fs.FS, name string) (images []string, _ error) {
-	info, err := fs.Stat(files, name)
+// OpenUnlabelled reads what lies at s.Folder, by the code that reads a run's images. That may be an image file, an archive,
+// an array as .npy or .npz, or a folder of image files or else of one .npy file for each image. Of the Layout, only the
+// settings that choose slices and series count. Without SkipDICOM it skips the kinds of files that a survey would propose.
+//
+// A file that cannot be used gives an *UnusableError, unless s.LeaveOut is set.
+func (s Source) OpenUnlabelled(f Foreign) (*Unlabelled, error) {
+	s.Layout.FollowLinks = true
+	s.foreign = &foreignReader{Foreign: f}
+	u, err := s.openUnlabelled()
+	if u != nil {
+		u.Inverted = int(s.foreign.inverted.Load())
+	}
+	return u, err
+}
+
+// IsArrayFile reports whether a path is that of a .npy or .npz file.
+func IsArrayFile(file string) bool {
+	info, err := os.Stat(file)
+	return err == nil && !info.IsDir() && slices.Contains([]string{".npy", ".npz"}, filepath.Ext(file))
+}
+
+func (s Source) openUnlabelled() (*Unlabelled, error) {
+	if IsArrayFile(s.Folder) {
+		o, err := s.openBatch()
+		return &Unlabelled{Opened: o}, err
+	}
+	dir, files, err := s.filesAtFolder()
 	if err != nil {
 		return nil, err
 	}
-	if info.Mode().IsRegular() && codec.FormatOf(files, name) != nil {
-		return []string{name}, nil
-	}
-	if !info.IsDir() {
-		return nil, nil
-	}
-	entries, err := fs.ReadDir(files, name)
-	for _, e := range entries {
-		if err == nil && !strings.HasPrefix(e.Name(), ".") {
-			var below []string
-			below, err = imagesBelow(files, strings.TrimPrefix(name+"/"+e.Name(), "./"))
-			images = append(images, below...)
+	u := new(Unlabelled)
+	l := &layout.Listing{Dir: dir, Classes: []string{""}}
+	var arrays []string
+	for _, file := range files {
+		switch {
+		case path.Ext(file.Path) == ".npy":
+			arrays = append(arrays, file.Path)
+		case !datadir.MayBeImage(file.Path):
+		case isOtherFile(dir, file):
+			u.Others = append(u.Others, file.Path)
+		default:
+			l.Images = append(l.Images, file)
 		}
 	}
-	return images, err
+	if len(l.Images) == 0 {
+		defer dir.Close() // as decodeListing does otherwise
+		u.Opened, err = s.openArrayFiles(dir, arrays)
+		return u, err
+	}
+	u.listed = layout.Paths(l.Images)
+	if err := u.surveyDICOM(&s, *l); err != nil {
+		dir.Close()
+		return nil, err
+	}
+	u.Opened, err = s.decodeListing(Train, func() (*layout.Listing, error) { return l, nil })
+	return u, err
 }
 
-func (t Transform) decodeFile(files fs.FS, name string) decoded {
-	file, err := files.Open(name)
-	if err != nil {
-		return decoded{err: fmt.Errorf("cannot be opened: %w", err)}
+// surveyDICOM fills in the kinds of files to skip, and notes the kinds of series. It refuses those that leave nothing to
+// read, or that would be mixed in one answer unasked.
+func (u *Unlabelled) surveyDICOM(s *Source, l layout.Listing) error {
+	l.Images = slices.Clone(l.Images)
+	found := Found{Layout: s.Layout}
+	found.selectDICOM(&l)
+	if len(s.Layout.SkipDICOM) == 0 {
+		s.Layout.SkipDICOM = append(found.SkipDICOM, codec.NonImage)
 	}
-	defer file.Close()
-	p, err := codec.Use(codec.Input{File: file}, Source{Transform: t}.transformed)
-	p.err = err
-	return p
+	mixes := len(s.Layout.Series) == 0 && s.AnswerFor != "" && s.AnswerFor != ForVolume
+	for _, question := range found.Questions {
+		if !problem.MixedSeries.In(question) {
+			continue
+		}
+		if mixes || len(l.Images) == 0 {
+			return question
+		}
+		u.Series = append(u.Series, question)
+	}
+	for _, remark := range found.Remarks {
+		if problem.SeriesRead.In(remark) {
+			u.Series = append(u.Series, remark)
+		}
+	}
+	return nil
 }
 
-// readArray takes a .npz file's only array, or else the one that has a usual name of images.
-func (t Transform) readArray(folder, file string) (_ *Memory, indices []string, _ error) {
-	dir, err := openArrayFolder(folder)
+// filesAtFolder lists a folder or an archive, or else the one file that s.Folder names.
+func (s Source) filesAtFolder() (datadir.Dir, []datadir.File, error) {
+	info, err := os.Stat(s.Folder)
 	if err != nil {
-		return nil, nil, err
+		return datadir.Dir{}, nil, err
 	}
-	defer dir.Close()
-	in := dir
-	if filepath.Ext(file) == ".npz" {
-		if in, err = dir.npz(file); err != nil {
-			return nil, nil, err
+	if !info.IsDir() && !archive.IsArchive(s.Folder) {
+		folder := filepath.Dir(s.Folder)
+		file := datadir.File{Path: filepath.Base(s.Folder)}
+		if !info.Mode().IsRegular() {
+			file.Unusable = datadir.NotRegular
 		}
-		arrays := in.named("*.npy")
-		if len(arrays) > 1 {
-			arrays = slices.DeleteFunc(arrays, func(name string) bool { return name != "arr_0.npy" && name != "images.npy" })
-		}
-		if len(arrays) != 1 {
-			return nil, nil, fmt.Errorf("%s must hold one array, or have its images under the name images or arr_0", in.Where)
-		}
-		file = arrays[0]
+		return datadir.Dir{FS: os.DirFS(folder), Where: folder, Volumes: s.Layout.Slices.Count > 0}, []datadir.File{file}, nil
 	}
-	var l *labelled
-	if err := in.array(strings.TrimSuffix(file, ".npy"), func(a *npy, most int64) (err error) {
-		l, err = a.images(most, codec.Slices{})
-		return err
-	}); err != nil {
-		return nil, nil, err
+	dir, err := layout.Open(s.Layout, s.Folder)
+	if err != nil {
+		return datadir.Dir{}, nil, err
 	}
-	l.labels = make([]uint16, l.pixels.Len()/(l.c*l.h*l.w))
-	for i := range l.labels {
-		indices = append(indices, strconv.Itoa(i))
+	files, err := dir.Files()
+	if err != nil {
+		dir.Close()
+		return datadir.Dir{}, nil, err
 	}
-	m, err := l.transformed(t, []string{""})
-	return m, indices, err
+	return dir, files, nil
 }
+
+// isOtherFile reports whether a file is plainly no image. One that cannot be opened may be one.
+func isOtherFile(dir datadir.Dir, f datadir.File) bool {
+	if f.Unusable != "" {
+		return f.Unusable == datadir.NotRegular
+	}
+	if codec.FormatOf(dir.FS, f.Path) != nil {
+		return false
+	}
+	file, err := dir.Open(f.Path)
+	if err != nil {
+		return false
+	}
+	file.Close()
+	return true
+}
+
+// ErrNoImage continues a sentence that begins with the folder.
+var ErrNoImage = errors.New("has no image that can be used")
+
+// Skipped returns the DICOM files that were not read for their kind.
+func (u *Unlabelled) Skipped() []string { return u.skipped }
+
+// Unread returns all image files that gave no image, with the slices that were passed over.
+func (u *Unlabelled) Unread() []string {
+	read := make(map[string]bool, len(u.Names))
+	for _, name := range u.Names {
+		read[name] = true
+	}
+	return slices.DeleteFunc(slices.Clone(u.listed), func(file string) bool { return read[file] })
+}
+
+// Blanked reports whether the window has left nothing to see of an image.
+func (u *Unlabelled) Blanked(image int) bool { return u.flags[image]&flagBlanked != 0 }
+
+// Partial reports whether an image's file holds further volumes, which were not read.
+func (u *Unlabelled) Partial(image int) bool { return u.flags[image]&flagPartial != 0 }

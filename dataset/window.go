@@ -2,7 +2,6 @@ package dataset
 
 import (
 	"encoding/binary"
-	"errors"
 
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/problem"
@@ -65,9 +64,9 @@ func (w Window) apply(p codec.Image) (codec.Image, error) {
 			low, high = high, low
 		}
 	case w.Own == WindowDICOM && l.Function == codec.Table:
-		return p, errors.New("gives its window as a table (VOI LUT) or by an unknown function, which are not applied" + giveWindow)
+		return p, problem.Deep.New("gives its window as a table (VOI LUT) or by an unknown function, which are not applied" + giveWindow)
 	case w.Own == WindowDICOM && l.Window == nil:
-		return p, errors.New("names no window of its own" + giveWindow)
+		return p, problem.Deep.New("names no window of its own" + giveWindow)
 	case w.Own == WindowDICOM:
 		if low, high = l.Window[0], l.Window[1]; l.Function == codec.Sigmoid {
 			curve = sigmoidShade

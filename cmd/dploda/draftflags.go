@@ -59,12 +59,16 @@ func (f *draftFlags) registerMethod(cmd *cobra.Command) {
 	flags.IntVar(&f.Size, "size", 0, "longer side of the synthetic images, at most 256 pixels (default: that of the real ones, up to 128)")
 	flags.StringVar(&f.Channels, "channels", "", "declare the synthetic images grey or rgb (default: read off the images)")
 	flags.Func("resize", "declare the `HEIGHTxWIDTH` into which images are scaled, in the place of --size (data.transform.resize)", func(size string) error {
-		if _, err := fmt.Sscanf(size+"\n", "%dx%d\n", &f.Resize[0], &f.Resize[1]); err != nil {
-			return errors.New("it must be HEIGHTxWIDTH, such as 24x32")
-		}
-		return nil
+		return parseResize(size, &f.Resize)
 	})
 	flags.BoolVar(&f.Fill, "fill", false, "fill the frame with each image and crop its centre, in the place of margins (data.transform.fill)")
+}
+
+func parseResize(text string, size *[2]int) error {
+	if _, err := fmt.Sscanf(text+"\n", "%dx%d\n", &size[0], &size[1]); err != nil {
+		return errors.New("it must be HEIGHTxWIDTH, such as 24x32")
+	}
+	return nil
 }
 
 // check refuses what it can before any image is read.

@@ -21,7 +21,7 @@ func refuseWritingIntoShare(cmd *cobra.Command, _ []string) error {
 	if slices.Contains(mayNameAShare, cmd.CommandPath()) {
 		return nil
 	}
-	for _, name := range []string{"out", "save"} {
+	for _, name := range []string{"out", "save", "prepared"} {
 		flag := cmd.Flags().Lookup(name)
 		if flag == nil || flag.Value.String() == "" {
 			continue

@@ -4,174 +4,153 @@ package classify
 import (
 	"cmp"
 	"context"
-	"encoding/csv"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"runtime"
-	"strconv"
-	"strings"
+	"slices"
 
-	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/data/images"
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/inputs"
-	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/phase/linearmodel"
+	"github.com/dploda/dploda/internal/phase/roc"
 	"github.com/dploda/dploda/internal/system/disk"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
-// A File is a direct classifier, as it was read.
-type File struct {
-	*linearmodel.Model
-	Path      string
-	transform dataset.Transform
-}
-
-// Open reads the classifier of a run's folder, of its share/, or of a file. A file that the run wrote must match the statement beside it.
-func Open(run string) (*File, error) {
-	info, err := os.Stat(run)
-	if err != nil {
-		return nil, err
-	}
-	path := run
-	if info.IsDir() {
-		if disk.Exists(run, "share") {
-			path = filepath.Join(run, "share")
-		}
-		name := results.ClassifierFile // of a direct run
-		if disk.Exists(path, linearmodel.File) {
-			name = linearmodel.File
-		}
-		path = filepath.Join(path, name)
-	}
-	content, err := os.ReadFile(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	if s, err := results.ReadStatement(filepath.Dir(path)); err == nil && s.Files[filepath.Base(path)] != "" && content != nil {
-		if err := s.CheckFile(filepath.Base(path), content); err != nil {
-			return nil, err
-		}
-	}
-	model, err := linearmodel.Decode(content)
-	if content == nil || errors.Is(err, linearmodel.ErrOtherKind) {
-		return nil, fmt.Errorf("%s has no direct classifier that this command can read: only a run with the encoder trains one. "+
-			"For another %s, see docs/recipient.md#other-classifiers", run, results.ClassifierFile)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	f := &File{Model: model, Path: path}
-	steps := f.Reading.Transform
-	// The run's own images may have had its shape already, and a recipient's need not.
-	steps.Channels = map[int]string{1: dataset.Grey, 3: dataset.RGB}[f.Image[0]]
-	if len(steps.Resize)+len(steps.Crop)+len(steps.Pad) == 0 {
-		steps.Resize = f.Image[1:]
-	}
-	f.transform = inputs.Transform(steps)
-	return f, nil
-}
-
-// FindEncoder returns the folder that the run's config names, or else the encoder's name on the hub, or "".
-func (f *File) FindEncoder() string {
-	if spec, err := config.ReadRun(filepath.Join(filepath.Dir(f.Path), "..", "config.yaml")); err == nil && spec.Encoder() != "" {
-		if m, err := vit.Load(spec.Encoder()); err == nil && f.Encoder.Check(m) == nil {
-			return spec.Encoder()
-		}
-	}
-	return f.Encoder.Source
-}
-
-// Options say what Run does. With neither Images nor Adapt, it only describes the classifier.
+// Options say what Run does. With none of Images, Adapt and Test, it only describes the classifier.
 type Options struct {
+	Overrides
 	Encoder string // its folder
 	Adapt   string // a folder of labelled images, to which the classifier is adapted first
 	Save    string // a new file for the adapted classifier
-	Images  string // as dataset.Transform.ReadUnlabelled takes them
+	Images  string // as dataset.Source.OpenUnlabelled takes them
+	// Prepared is a new file that gets Images as the classifier sees them, in the place of their classes.
+	Prepared string
+	// Test is a folder of labelled images, on which the classifier is measured at Specificity.
+	Test        string
+	Specificity float64
 }
 
-// A Result has a classifier's answers.
-type Result struct {
-	File          string              `json:"file"`
-	Encoder       string              `json:"encoder"` // its folder
-	Labels        []linearmodel.Label `json:"labels"`
-	Images        []string            `json:"images,omitempty"`
-	Probabilities [][][]float32       `json:"probabilities,omitempty"` // [image][label][value]
+// A job is one call of Run.
+type job struct {
+	Options
+	linearmodel.Classifier
+	result *Result
 }
 
-// Run adapts the classifier and applies it, as far as the options ask.
+// Run adapts the classifier, and applies or tests it, as far as the options ask. It changes the File.
 func (f *File) Run(ctx context.Context, o Options) (*Result, error) {
+	j, err := f.newJob(o)
+	if err != nil {
+		return nil, err
+	}
+	if o.Adapt != "" {
+		if err := j.adapt(ctx); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case o.Test != "":
+		err = j.test(ctx)
+	case o.Images != "":
+		err = j.classify(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	j.result.Adapted = f.Adapted
+	return j.result, nil
+}
+
+func (f *File) newJob(o Options) (*job, error) {
 	if o.Encoder == "" {
 		return nil, fmt.Errorf("%s needs its run's encoder (sha256 %.12s…): give its folder or hf:OWNER/NAME with --encoder", f.Path, f.Encoder.Hash)
 	}
 	if o.Save != "" && disk.Exists(o.Save) {
 		return nil, fmt.Errorf("%s is there already: choose another file with --save", o.Save)
 	}
+	if o.Prepared != "" && disk.Exists(o.Prepared) {
+		return nil, fmt.Errorf("%s is there already: choose another file with --prepared", o.Prepared)
+	}
+	if err := o.apply(&f.Settings); err != nil {
+		return nil, err
+	}
 	encoder, err := vit.Load(o.Encoder)
 	if err != nil {
 		return nil, fmt.Errorf("--encoder: %w", err)
 	}
-	c, err := f.On(encoder, choice.Current(), runtime.NumCPU())
+	classifier, err := f.On(encoder, fastestDevice(), runtime.GOMAXPROCS(0))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", o.Encoder, err)
 	}
-	if o.Adapt != "" {
-		if err := f.adapt(ctx, c, o.Adapt, o.Save); err != nil {
-			return nil, err
-		}
-	}
-	r := &Result{File: cmp.Or(o.Save, f.Path), Labels: f.Labels}
-	if r.Encoder, err = filepath.Abs(o.Encoder); err != nil || o.Images == "" {
-		return r, err
-	}
-	var data dataset.Dataset
-	if data, r.Images, err = f.read(o.Images); err != nil {
+	folder, err := filepath.Abs(o.Encoder)
+	if err != nil {
 		return nil, err
 	}
-	return r, c.EachInput(ctx, data, dataset.AllStudies(data), func(input []float32) { r.Probabilities = append(r.Probabilities, c.Probabilities(input)) })
+	result := &Result{File: cmp.Or(o.Save, f.Path), Encoder: folder, Labels: f.Labels, AnswersFor: answersFor(f.Reading)}
+	return &job{Options: o, Classifier: classifier, result: result}, nil
 }
 
-func (f *File) read(path string) (dataset.Dataset, []string, error) {
-	data, names, err := f.transform.ReadUnlabelled(path)
+// fastestDevice is the process's, but a processor multiplies in 16-bit integers unless --device forbids that. The 8 bits
+// with which a run encodes its images would be faster still, but move a probability by up to a quarter.
+func fastestDevice() device.Device {
+	d := choice.Process()
+	if d.Beside() {
+		return d.Device
+	}
+	kinds := cpu.Kinds()
+	return d.For(kinds[len(kinds)-1]).Device
+}
+
+// classify answers for each study of Images.
+func (j *job) classify(ctx context.Context) error {
+	set, err := j.read(j.Images)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
-	if c, h, w := data.Shape(); [3]int{c, h, w} != f.Image {
-		return nil, nil, fmt.Errorf("%s is damaged: its transform does not give images of the shape %v", f.Path, f.Image)
+	r := j.result
+	r.AnswersFor = set.answersFor
+	for _, s := range set.studies {
+		r.Images = append(r.Images, s.name)
+		r.Files = append(r.Files, s.files)
+		r.sizes = append(r.sizes, len(s.Images))
 	}
-	return data, names, nil
+	if j.Prepared != "" {
+		r.prepared = j.Prepared
+		return set.writePrepared(j.Prepared)
+	}
+	r.Probabilities = make([][][]float32, len(set.studies))
+	seen := func(i int) bool { return !set.studies[i].blank }
+	return j.eachInput(ctx, set, seen, func(i int, input []float32) { r.Probabilities[i] = j.Probabilities(input) })
 }
 
-// Text is a CSV table with each image's most likely value of each label, and that value's probability. Without images it describes the classifier.
-func (r *Result) Text() string {
-	var b strings.Builder
-	if r.Images == nil {
-		fmt.Fprintf(&b, "The classifier in %s tells these values apart:\n", r.File)
-		for _, l := range r.Labels {
-			fmt.Fprintf(&b, "  %q: %q\n", l.Name, l.Values)
-		}
-		return b.String()
+// adapt changes the classifier, and saves it if that is asked for.
+func (j *job) adapt(ctx context.Context) error {
+	var inputs [][]float32
+	truth, err := j.eachLabelled(ctx, j.Options.Adapt, func(input []float32) { inputs = append(inputs, slices.Clone(input)) })
+	if err != nil {
+		return err
 	}
-	header, table := []string{"image"}, csv.NewWriter(&b)
-	for _, l := range r.Labels {
-		header = append(header, l.Name, l.Name+probabilitySuffix)
+	j.Model.Adapt(inputs, truth)
+	j.Adapted = linearmodel.AdaptedNotice
+	if j.Save == "" {
+		return nil
 	}
-	rows := [][]string{images.Defused(header)}
-	for i, name := range r.Images {
-		row := []string{name}
-		for j, p := range r.Probabilities[i] {
-			best := linearmodel.Best(p)
-			row = append(row, r.Labels[j].Values[best], strconv.FormatFloat(float64(p[best]), 'f', 3, 32))
-		}
-		rows = append(rows, images.Defused(row))
+	content, err := j.Encode()
+	if err != nil {
+		return err
 	}
-	_ = table.WriteAll(rows) // a Builder takes all
-	return b.String()
+	return disk.Write(j.Save, content)
 }
 
-const probabilitySuffix = "_probability"
+// test finds the exact figures on the images of Test.
+func (j *job) test(ctx context.Context) error {
+	var probabilities [][][]float32
+	truth, err := j.eachLabelled(ctx, j.Test, func(input []float32) { probabilities = append(probabilities, j.Probabilities(input)) })
+	if err != nil {
+		return err
+	}
+	j.result.Curves = roc.Exact(j.Labels, probabilities, truth, j.Specificity)
+	return nil
+}

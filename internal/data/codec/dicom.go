@@ -149,7 +149,7 @@ func (f *dicomFile) image(m *lease) (Image, error) {
 }
 
 func (f *dicomFile) levels() *Levels {
-	l := &Levels{Signed: f.number(dicomSigned) != 0, Slope: 1, Inverted: f.photometric() == "MONOCHROME1"}
+	l := &Levels{Signed: f.number(dicomSigned) != 0, Slope: 1, Inverted: f.photometric() == "MONOCHROME1", Photometric: true}
 	if slope, ok := f.decimal(dicomSlope); ok {
 		l.Slope = slope
 	}

@@ -73,6 +73,8 @@ type Levels struct {
 	Signed           bool
 	Slope, Intercept float64 // a sample's value is Slope·sample + Intercept
 	Inverted         bool    // the larger a value, the darker
+	// Photometric says that the file declares which end is white, as only DICOM does.
+	Photometric bool
 	// Window are the values that the file itself calls black and white; nil: it names none.
 	Window *[2]float64
 	// Function is how values within the window become shades.

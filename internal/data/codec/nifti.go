@@ -84,13 +84,13 @@ func (h niftiHeader) image(channels, height, width int, voxel func(channel, pixe
 	for i := range values {
 		values[i] = float64(h.slope*h.voxel.read(voxel(i/n, i%n), h.order)) + h.intercept
 	}
-	p.Pix, p.Levels = quantize(values)
+	p.Pix, p.Levels = Quantize(values)
 	return p
 }
 
-// quantize stores values in 16 bits: exactly if they are integers that fit, and otherwise spread
+// Quantize stores values in 16 bits: exactly if they are integers that fit, and otherwise spread
 // over their own range. NaN and infinities become the smallest value.
-func quantize(values []float64) ([]uint8, *Levels) {
+func Quantize(values []float64) ([]uint8, *Levels) {
 	low, high, whole := math.MaxFloat32, -math.MaxFloat32, true
 	for _, v := range values {
 		if isFinite(v) {

@@ -154,6 +154,7 @@ var (
 	FirstVolume   = kind("some NIfTI files hold several volumes, and only the first is read")
 	Channels      = kind("there are files with channels that are not RGB: save one channel, or convert them to RGB")
 	SkippedDICOM  = kind("DICOM files such as scouts, dose pages and reports are not trained on", "skip_dicom")
+	SeriesRead    = kind("there are several kinds of DICOM series, and not all may be read", "series")
 	MixedDICOM    = kind("the files are of several kinds, such as DICOM scouts or dose pages: say which are skipped", "skip_dicom")
 	MixedSeries   = kind("the DICOM series are of several kinds, by modality, plane or description: say which are read", "series")
 	BurnedIn      = kind("DICOM files declare burned-in text, whose strokes a run would spread over the images: cut it off, and see on the contact sheet whether all is gone", "crop_margins")

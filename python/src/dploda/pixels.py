@@ -26,11 +26,15 @@ def is_file(image: Any) -> bool:
     return isinstance(image, str | os.PathLike | Mapping) or (hasattr(image, "getexif") and image.mode not in ("I", "F"))
 
 
-def as_array(image: Any) -> NDArray[Any]:
-    """Returns an image as [height, width, channels]."""
+def to_numpy(image: Any) -> NDArray[Any]:
     if hasattr(image, "detach"):
         image = (image.float() if "bfloat" in str(image.dtype) else image).detach().cpu()
-    array = np.asarray(image)
+    return np.asarray(image)
+
+
+def as_array(image: Any) -> NDArray[Any]:
+    """Returns an image as [height, width, channels]."""
+    array = to_numpy(image)
     if array.dtype.kind not in "buif" or array.ndim not in (2, 3) or array.size == 0:
         raise ValueError("an image is missing, or is not a path, a PIL image or an array of numbers with a height, a width and optionally channels")
     if array.ndim == 2:

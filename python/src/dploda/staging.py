@@ -113,11 +113,15 @@ def write_file(image: Any, stem: Path) -> Path:
     return path
 
 
+def ending(file: Path) -> str:
+    return "".join(file.suffixes[-2:]) if file.suffix == ".gz" else file.suffix
+
+
 def link(source: Path, stem: Path) -> Path:
     source = source.expanduser().absolute()
     if not (os.path.isfile(source) and os.access(source, os.R_OK)):
         raise FileNotFoundError("a path names no readable file; relative paths start at the working directory")
-    suffix = "".join(source.suffixes[-2:]) if source.suffix == ".gz" else source.suffix
+    suffix = ending(source)
     suffixes = [suffix]
     if suffix.lower().removesuffix(".gz") in (".img", ".hdr"):  # one volume in several files, of which the program opens the first
         parts = (".IMG", ".HDR", ".MAT") if suffix[1].isupper() else (".img", ".hdr", ".mat")
@@ -125,10 +129,10 @@ def link(source: Path, stem: Path) -> Path:
     for each in suffixes:
         original = str(source).removesuffix(suffix) + each
         try:
-            stem.with_suffix(each).symlink_to(original)
+            stem.with_name(stem.name + each).symlink_to(original)
         except OSError:  # Windows lets few users make links
-            shutil.copyfile(original, stem.with_suffix(each))
-    return stem.with_suffix(suffixes[0])
+            shutil.copyfile(original, stem.with_name(stem.name + each))
+    return stem.with_name(stem.name + suffixes[0])
 
 
 def digest(root: Path, contents: bool) -> str:

@@ -95,6 +95,7 @@ func (d *draft) chooseSize() (box, canvas [2]int, _ error) {
 		}
 	}
 	if box != canvas {
+		d.transform.Resize = slices.Clone(box[:]) // even for arrays of this size, since a recipient's images may have another
 		d.transform.Pad = slices.Clone(canvas[:])
 	}
 	return box, canvas, nil
