@@ -118,9 +118,9 @@ func TestASecondRunCannotExceedTheBudget(t *testing.T) {
 		x.refused(name, `belong to data domain "patients"`)
 	}
 	turned := private(t, dir, 212, "others", "a, saved upright", "e")
-	turned.id.Units = func([]byte, bool) ([]tags.Unit, error) {
-		own, _ := tagsOf("a, saved upright")(nil)
-		likenesses, _ := tagsOf("a")(nil)
+	turned.id.Units = func(key []byte, _ bool) ([]tags.Unit, error) {
+		own, _ := tagsOf("a, saved upright")(key)
+		likenesses, _ := tagsOf("a")(key)
 		return []tags.Unit{{Images: []tags.Image{{Stored: own[0], Likenesses: likenesses}}}}, nil
 	}
 	turned.refused("another domain, an image that was turned", `belong to data domain "patients"`)

@@ -24,6 +24,8 @@ const (
 	tryAgain = 5 * time.Second
 	// sweepEvery is how often an idle coordinator looks for files that no job needs.
 	sweepEvery = 10 * time.Minute
+	// failuresAfterWithdrawal is how many attempts may fail because the owner erases a person's files while they are read.
+	failuresAfterWithdrawal = 3
 )
 
 // scheduler runs the jobs one after another, and decides what the end of each attempt means. Every
@@ -39,6 +41,9 @@ type scheduler struct {
 	progress   *progressBoard
 	attempt    *attempt
 	obstacle   *obstacle
+
+	// forgiven is how many attempts at the running job may still fail without ending it.
+	forgiven int
 }
 
 // run works through the queue until ctx ends.
@@ -119,6 +124,7 @@ func (s *scheduler) runJob(parent context.Context, j jobs.Job) {
 	if s.attempt.get().Job != j.Job {
 		s.obstacle.clear() // that of the last job
 		s.progress.recall(j)
+		s.forgiven = 0
 	}
 	s.attempt.begin(j.Job)
 	var summary string
@@ -133,8 +139,14 @@ func (s *scheduler) runJob(parent context.Context, j jobs.Job) {
 		s.endJob(parent, j.Job, jobs.Complete, summary)
 	case outdated():
 		s.fleets.renew() // its workers hold the images as they were
+		s.forgiven = failuresAfterWithdrawal
 	case ctx.Err() != nil:
 		s.endJob(parent, j.Job, jobs.Stopped, "it goes on from its last checkpoint with 'dploda start'")
+	case s.forgiven > 0:
+		s.log.Warn("the job is tried again", "id", j.Job.Short(), "cause", err)
+		s.forgiven--
+		s.fleets.renew()
+		s.pause(parent, j.Job)
 	default:
 		s.handleFailure(parent, j, err, server)
 	}

@@ -205,11 +205,13 @@ func (t *table) give(p *person, tag tags.Tag) {
 	if slices.Contains(holders, p) || p.withdrawn && holders != nil {
 		return
 	}
-	p.images = append(p.images, tag)
 	if len(holders) < cardHolders {
 		known.had = append(holders, p)
 		t.images[tag] = known
+	} else if slices.Contains(p.images, tag) {
+		return
 	}
+	p.images = append(p.images, tag)
 }
 
 // name notes that a person has an id, as of a run.
@@ -293,7 +295,13 @@ func (t *table) personOf(c *claim, f *folder) *person {
 		}
 		return t.add(&person{})
 	}
-	p := slices.MaxFunc(found, func(a, b *person) int { return t.kept(c, a) - t.kept(c, b) })
+	weight := func(p *person) int {
+		if p.fragment { // of which a unit may have thousands
+			return 0
+		}
+		return 1 + t.kept(c, p)
+	}
+	p := slices.MaxFunc(found, func(a, b *person) int { return weight(a) - weight(b) })
 	for _, other := range found {
 		// Decide does not check how those who have withdrawn are grouped, so their unit proves nothing.
 		if other != p && (f.reads(c) || other.fragment || p.fragment || !p.withdrawn) {

@@ -172,6 +172,8 @@ func (p *Person) Text() string {
 		t.Row("in all", "no ε is proved: each run's holds by itself, but a run may have been chosen after another's results, and no budget covers this person")
 	case p.Budget == nil:
 		t.Row("in all", "at most ε %s at δ %g; the budget, which is for one unit, does not cover this person", privacy.Up(*p.EpsilonSpent), p.Delta)
+	case *p.EpsilonSpent == *p.Budget:
+		t.Row("in all", "at most the budget of ε %g at δ %g, also with all later runs", *p.Budget, p.Delta)
 	default:
 		t.Row("in all", "at most ε %s at δ %g; with all later runs, at most the budget of ε %g", privacy.Up(*p.EpsilonSpent), p.Delta, *p.Budget)
 	}
