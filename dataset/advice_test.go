@@ -59,7 +59,7 @@ func TestAdvisedGroupingsWork(t *testing.T) {
 		if err != nil {
 			t.Fatal(name, err)
 		}
-		got := o.People(EachImage(40)).Detail()
+		got := o.People(EachImage(40), false).Detail()
 		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%s: want %q, got %s", name, c.want, got)
 		}

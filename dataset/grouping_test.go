@@ -112,10 +112,10 @@ func TestPatientIDAsUnit(t *testing.T) {
 		t.Fatal(err)
 	}
 	u, err := g.Of(o)
-	if err != nil || fmt.Sprint(lists(u)) != "[[0 2] [1]]" || len(o.Remarks(u))+len(o.People(u)) > 0 {
+	if err != nil || fmt.Sprint(lists(u)) != "[[0 2] [1]]" || len(o.Remarks(u))+len(o.People(u, false)) > 0 {
 		t.Fatalf("%v, %v", u, err)
 	}
-	if told := o.People(EachImage(3)).Detail(); !strings.Contains(told, "a/1.dcm and b/3") || strings.Contains(told, "Ott") {
+	if told := o.People(EachImage(3), false).Detail(); !strings.Contains(told, "a/1.dcm and b/3") || strings.Contains(told, "Ott") {
 		t.Errorf("told %s", told)
 	}
 	files["b/4.dcm"] = dicomOf("", 4)

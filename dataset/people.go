@@ -11,28 +11,35 @@ import (
 	"github.com/dploda/dploda/internal/data/survey"
 )
 
-// People returns the signs that one person's images lie in several units, each with its own ε. A sign is minor where
-// the owner has declared other units.
-func (o *Opened) People(units *Units) problem.List {
+// People returns the signs that one person's images lie in several units, each with its own ε. Where the owner has
+// chosen the units, a sign is minor unless it contradicts the owner's word, persons, that the units are persons.
+func (o *Opened) People(units *Units, persons bool) problem.List {
 	switch {
 	case o.arrays != nil && !units.declared:
-		return o.arrays.unusedUnitArrays(o.split)
+		return o.arrays.unusedUnitArrays(o.split, nil)
+	case o.arrays != nil && persons:
+		return append(o.arrays.unusedUnitArrays(o.split, units), units.split...)
 	case o.source == nil:
 		return units.split
 	}
 	files, ofFiles := o.files(units)
-	found := survey.People(o.source.Layout, o.source.Folder, files, survey.Grouping{Units: ofFiles, Declared: units.declared})
-	if !units.declared {
-		if l, err := o.source.list(o.split); err == nil { // else the folder has changed, which Tags reports
-			defer l.Close()
+	grouping := survey.Grouping{Units: ofFiles, Declared: units.declared, Persons: persons}
+	found := survey.People(o.source.Layout, o.source.Folder, files, grouping)
+	if l, err := o.source.list(o.split); err == nil { // else the folder has changed, which Tags reports
+		defer l.Close()
+		if units.declared {
+			found = append(found, againstUnits(l, files.Images, grouping)...)
+		} else {
 			found = append(found, peopleInFiles(l, files.Images, ofFiles)...)
 		}
 	}
 	if o.split == Train {
 		found = trial{*o.source, files}.tried(found)
 	}
-	if units.declared {
-		found = append(found, units.split...)
+	for _, sign := range units.split {
+		if units.declared && !slices.ContainsFunc(found, func(told problem.Problem) bool { return told.Cause == sign.Cause }) {
+			found = append(found, sign)
+		}
 	}
 	return found
 }

@@ -103,7 +103,7 @@ func TestASeriesIsOneVolumeAndOneUnit(t *testing.T) {
 	}
 	o := openSeries(t, 2, sets...)
 	u, _ := Grouping{}.Of(o)
-	if told := o.People(u).Detail(); !strings.Contains(told, "the DICOM PatientID") {
+	if told := o.People(u, false).Detail(); !strings.Contains(told, "the DICOM PatientID") {
 		t.Errorf("no patient is proposed: %s", told)
 	}
 	if foreseen, err := (Grouping{}).Foresee(*o.source); err != nil || foreseen.Len() != 3 {

@@ -251,7 +251,7 @@ func surveyAnyKind(dir string, known Known) (*Found, error) {
 		found.Questions = append(found.Questions, problem.NoEffect(options...).Errorf("the images lie in arrays (kind %s), so that %s cannot apply: give such flags only for image files", kind, layout.Joined(flags)))
 	}
 	if known.FindPeople {
-		found.People = Source{Kind: kind, Folder: dir}.unusedUnitArrays(Train)
+		found.People = Source{Kind: kind, Folder: dir}.unusedUnitArrays(Train, nil)
 	}
 	return found, nil
 }

@@ -102,8 +102,9 @@ func (a *npy) unitName(b []byte) string {
 	return fmt.Sprintf("%#x", b[:a.Width])
 }
 
-// unusedUnitArrays finds arrays that seem to say whose each image is.
-func (s Source) unusedUnitArrays(split Split) (found problem.List) {
+// unusedUnitArrays finds arrays that seem to say whose each image is. With the units of persons, it finds only those
+// that contradict these.
+func (s Source) unusedUnitArrays(split Split, persons *Units) (found problem.List) {
 	if s.Kind != KindNPZ {
 		return nil
 	}
@@ -115,6 +116,9 @@ func (s Source) unusedUnitArrays(split Split) (found problem.List) {
 		for _, file := range in.named("*.npy") {
 			name := strings.TrimSuffix(file, ".npy")
 			if n := readName(name); name != pair.images && name != pair.labels && slices.Contains(own, n.part) && unitArray.MatchString(n.rest) {
+				if persons != nil && !contradictsPersons(in, name, persons) {
+					continue
+				}
 				found = append(found, problem.Problem{
 					Cause:    "an array seems to say whose each image is, " + survey.LessThanEpsilon,
 					Evidence: fmt.Sprintf("the array %q is not used", name),

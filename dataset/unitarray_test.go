@@ -33,7 +33,9 @@ func TestAnArrayAsUnit(t *testing.T) {
 			if (err != nil) != (want == nil) || err == nil && !slices.Equal(u.ofImages(), want) {
 				t.Errorf("%s, %s: %+v, %v", name, split, u, err)
 			}
-			told := func(u *Units) bool { return strings.Contains(o.People(u).Detail(), `data.unit_array: "patient_id"`) }
+			told := func(u *Units) bool {
+				return strings.Contains(o.People(u, false).Detail(), `data.unit_array: "patient_id"`)
+			}
 			if split == Train && (!told(EachImage(3)) || err == nil && told(u)) {
 				t.Errorf("%s: the owner must be told of the array exactly if it is unused", name)
 			}

@@ -133,9 +133,9 @@ func (p *groupPair) logAbove(y float64) float64 { return p.logBeyond(y, 1) }
 func (p *groupPair) below(y float64) float64 { return math.Exp(p.logBeyond(y, -1)) }
 
 func (p *groupPair) bounds(logMass float64) (lo, hi float64) {
-	lo = -bisect(-p.reach, p.reach, func(y float64) bool { return p.logBeyond(-y, -1) <= logMass })
-	hi = bisect(-p.reach, p.reach, func(y float64) bool { return p.logAbove(y) <= logMass })
-	return lo, hi
+	least := -bisect(-p.reach, p.reach, func(y float64) bool { return p.logBeyond(-y, -1) <= logMass })
+	most := bisect(-p.reach, p.reach, func(y float64) bool { return p.logAbove(y) <= logMass })
+	return least, most
 }
 
 // nodes has the error bound of pair.nodes, since its scale suits the farthest Gaussian of P and Q.

@@ -66,7 +66,8 @@ func composeTradeOff(steps []step) TradeOff {
 	spectra, counts := make([]spectrum, len(steps)), make([]float64, len(steps))
 	var cumulant, above, charged, relative, norms float64
 	for i, s := range steps {
-		spectra[i], counts[i] = w.transform(fft, discretize(s, w.spacing, logMass[i], math.Inf(-1))), s.count
+		spectra[i] = w.transform(fft, discretize(s, w.spacing, logMass[i], math.Inf(-1)))
+		counts[i] = s.count
 		cumulant += s.count * spectra[i].logMoment
 		above += s.count * spectra[i].tailMoment
 		charged += s.count * math.Exp(spectra[i].logInfinite)

@@ -51,7 +51,7 @@ func NewChecks(enforced []string) *Checks {
 
 const checkPeople, checkSpelling = "people", "spelling"
 
-// OwnersUnits says that the owner chose the units. The check for people then only warns of a person in several, and
+// OwnersUnits says that the owner chose the units, and that they were not checked for being persons. The check for people then only warns of a person in several, and
 // refuses nothing but names that are spelt in two ways.
 func (c *Checks) OwnersUnits() {
 	if i := slices.Index(c.Passed, checkPeople); i >= 0 {
@@ -77,6 +77,6 @@ Since this run did start, you can infer the facts below, and **the guarantee doe
 {{range .Passed}}- {{.}}: {{sentence ($.Checks.Proves .)}}
 {{end}}{{with .NotEnforced}}
 The following checks were not enforced, so the images may have failed them: {{range $i, $name := .}}{{if $i}}, {{end}}{{$name}}{{end}}.
-{{if $.UnitRule}}Where the owner chooses the units, signs that one person appears in several of them only cause a warning, and this statement never says whether there was one.
+{{if and $.UnitRule (ne $.UnitDeclared "person")}}Where the owner chooses units that need not be persons, signs that one person appears in several of them only cause a warning, and this statement never says whether there was one.
 {{end}}{{end}}
 {{end}}`

@@ -19,6 +19,8 @@ import (
 type Grouping struct {
 	Units    []int
 	Declared bool
+	// Persons says that the owner takes the declared units for whole persons.
+	Persons bool
 	// BothSplits says that the listing joins the training and the test files, which may have tables and folders of their own.
 	BothSplits bool
 }
@@ -121,7 +123,7 @@ func (g Grouping) peopleInTables(y layout.Layout, dir string, l *layout.Listing)
 					Evidence: fmt.Sprintf("the column %q of %s, such as %s", name, spec.File, example),
 					Remedy:   "make that column the unit with data.units and data.unit_column" + CountUnits,
 					Settings: []problem.Setting{{Key: "data.units", Value: spec.File}, {Key: "data.unit_column", Value: name}},
-					Minor:    g.Declared,
+					Minor:    g.minor(values, NamesPersons(name)),
 				})
 			}
 		}
@@ -222,7 +224,7 @@ func (g Grouping) peopleInFolders(l *layout.Listing, withRows int) (found proble
 				Evidence: fmt.Sprintf("%d people, such as %s", len(names), example),
 				Remedy:   "make such a folder the unit with data.unit_folder" + CountUnits,
 				Settings: []problem.Setting{{Key: "data.unit_folder", Value: strconv.Itoa(level)}},
-				Minor:    g.Declared,
+				Minor:    g.minor(people, namedAsPeople(names)),
 			}}
 		}
 	}

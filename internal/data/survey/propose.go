@@ -376,11 +376,8 @@ func alike(singular, plural string, names []string) (remarks problem.Notes) {
 // ArePeople reports whether folders seem to hold one person or object each. That is so if they have names such as
 // patient7, or if there are many and they either have few images each or are named by codes.
 func ArePeople(names []string, images int) bool {
-	people, numbered, coded := 0, 0, 0
+	var numbered, coded int
 	for _, name := range names {
-		if personName.MatchString(name) || len(names) > 4 && cohortID.MatchString(name) {
-			people++
-		}
 		if idName.MatchString(name) {
 			numbered++
 		}
@@ -389,7 +386,18 @@ func ArePeople(names []string, images int) bool {
 		}
 	}
 	few := images < FewOfAPerson*len(names)
-	return 2*people > len(names) || len(names) >= manyFolders && 2*coded > len(names) || few && (len(names) >= manyFolders || len(names) > 2 && 2*numbered > len(names))
+	return namedAsPeople(names) || len(names) >= manyFolders && 2*coded > len(names) || few && (len(names) >= manyFolders || len(names) > 2 && 2*numbered > len(names))
+}
+
+// namedAsPeople reports whether most folders have names such as patient7.
+func namedAsPeople(names []string) bool {
+	people := 0
+	for _, name := range names {
+		if personName.MatchString(name) || len(names) > 4 && cohortID.MatchString(name) {
+			people++
+		}
+	}
+	return 2*people > len(names)
 }
 
 const (

@@ -17,11 +17,20 @@ import (
 // UnitsInNames proposes a unit pattern if the files' names suggest that one person's images lie in several units.
 // present has each file's current unit.
 func UnitsInNames(files []datadir.File, present []int) problem.List {
+	return unitsInNames(files, present, unitPatternsOf)
+}
+
+// PersonsInNames is UnitsInNames for names that say so in a word, such as patient7.
+func PersonsInNames(files []datadir.File, present []int) problem.List {
+	return unitsInNames(files, present, personPatternsOf)
+}
+
+func unitsInNames(files []datadir.File, present []int, patternsOf func(file string) []string) problem.List {
 	const samples = 5 // an odd file should not decide which patterns are tried
 	images := withoutDates(files)
 	var tried []string
 	for i := range min(samples, len(images)) {
-		for _, pattern := range unitPatternsOf(images[i*len(images)/min(samples, len(images))].Path) {
+		for _, pattern := range patternsOf(images[i*len(images)/min(samples, len(images))].Path) {
 			if slices.Contains(tried, pattern) {
 				continue
 			}
@@ -61,13 +70,20 @@ var (
 	dateInName   = regexp.MustCompile(`(^|\D)(19|20)\d\d-?[01]\d-?[0-3]\d$`)
 )
 
+// personPatternsOf returns the pattern of a name such as patient7_2.png.
+func personPatternsOf(file string) []string {
+	m := personInName.FindStringSubmatch(layout.Stem(path.Base(file)) + ".")
+	if m == nil {
+		return nil
+	}
+	return []string{"*" + m[1] + "UNIT" + m[2] + "*"}
+}
+
 // unitPatternsOf returns the patterns that a file's name suggests, the likeliest first. A config is public, so they
 // contain only separators and common words.
-func unitPatternsOf(file string) (patterns []string) {
+func unitPatternsOf(file string) []string {
 	name := layout.Stem(path.Base(file))
-	if m := personInName.FindStringSubmatch(name + "."); m != nil {
-		patterns = append(patterns, "*"+m[1]+"UNIT"+m[2]+"*")
-	}
+	patterns := personPatternsOf(file)
 	if m := partInName.FindStringSubmatch(name); m != nil {
 		patterns = append(patterns, "UNIT"+m[1]+m[2]+"*")
 	}

@@ -60,6 +60,8 @@ type Identity struct {
 	Checks []string `json:"checks,omitzero"`
 	// TestChecked says that those checks read the owner's test set too.
 	TestChecked bool `json:"test_checked,omitempty"`
+	// PersonsChecked says that the check for people held the owner's units against the declaration that they are persons.
+	PersonsChecked bool `json:"persons_checked,omitempty"`
 }
 
 // Timings are the stages' wall times; a resumed stage's parts add up.

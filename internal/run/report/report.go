@@ -201,7 +201,7 @@ func (r *Run) checks() *privacy.Checks {
 	}
 	c := privacy.NewChecks(r.Identity.Checks)
 	c.TestImages = r.Identity.TestChecked
-	if r.Spec.Data.UnitSources() > 0 {
+	if r.Spec.Data.UnitSources() > 0 && !r.Identity.PersonsChecked {
 		c.OwnersUnits()
 	}
 	return c

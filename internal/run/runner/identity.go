@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/format/rundir"
+	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/method/stored"
 	"github.com/dploda/dploda/internal/phase/dpsgd"
 	"github.com/dploda/dploda/internal/phase/task"
@@ -58,6 +59,7 @@ func draftIdentity(resolved *runplan.Plan, data *rundata.Data) *rundir.Identity 
 	id.Headroom = true
 	id.Checks = resolved.Spec.Data.EnforcedChecks()
 	id.TestChecked = resolved.Spec.ScoresTestImages()
+	id.PersonsChecked = resolved.Spec.Data.Protects == config.ProtectsPerson
 	id.UnitCoins = resolved.Spec.Guide != nil || resolved.Spec.Direct.IsGuide()
 	id.PostProcessOnWorkers = resolved.Spec.Sites == nil
 	return id

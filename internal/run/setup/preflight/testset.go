@@ -36,7 +36,7 @@ func (d Data) peopleInBothSplits() problem.List {
 		return nil
 	}
 	found := dataset.PeopleAcross(train, d.Units, test, d.TestUnits)
-	if found == nil || refuses(train.People(d.Units)) || refuses(test.People(d.TestUnits)) { // which has been said
+	if found == nil || refuses(train.People(d.Units, false)) || refuses(test.People(d.TestUnits, false)) { // which has been said
 		return nil
 	}
 	for i := range found {

@@ -13,10 +13,18 @@ import (
 
 // people finds signs that one person lies in several units, and is protected less than ε says.
 func (d Data) people() problem.List {
-	if opened, ok := d.Images.(*dataset.Opened); ok {
-		return opened.People(d.Units)
+	opened, ok := d.Images.(*dataset.Opened)
+	if !ok {
+		return nil
 	}
-	return nil
+	persons := d.Config.Protects == config.ProtectsPerson
+	found := opened.People(d.Units, persons)
+	for i, p := range found {
+		if persons && !p.Minor {
+			found[i].Evidence += "; this contradicts data.protects: person"
+		}
+	}
+	return found
 }
 
 // strangers finds a unit that seems to join unrelated people, whose images then count as one.
@@ -32,7 +40,7 @@ func manyCopies(copies, images int) bool { return copies >= 10 && 500*copies >= 
 // ManyLeftOut reports whether leaving some of the images out would waste the budget: at least 10, and 1 in 20.
 func ManyLeftOut(n, images int) bool { return n >= 10 && 20*n >= images }
 
-// equalCopies finds images that lie in several units: one in k units is protected by k·ε only.
+// equalCopies finds images that lie in several units: these are protected less than ε says.
 func (d Data) equalCopies() *problem.Problem {
 	c := d.copies
 	if !d.areTooMany(c) {
