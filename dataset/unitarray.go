@@ -104,10 +104,11 @@ func (a *npy) unitName(b []byte) string {
 
 // unusedUnitArrays finds arrays that seem to say whose each image is. With the units of persons, it finds only those
 // that contradict these.
-func (s Source) unusedUnitArrays(split Split, persons *Units) (found problem.List) {
+func (s Source) unusedUnitArrays(split Split, persons *Units) problem.List {
 	if s.Kind != KindNPZ {
 		return nil
 	}
+	var found problem.List
 	_ = s.withArrays(split, func(in arrayFolder, pair arrayPair) error { // reading the images reports errors
 		own := []string{"", "train"}
 		if split == Test {

@@ -36,7 +36,7 @@ func GroupEpsilon(runs []Group, delta float64, a Adjacency) (float64, error) {
 		}
 	}
 	return answers.recall([]any{"group", parts, delta, a}, func() float64 {
-		return worstDivision(parts, func(some []part) float64 { return partsEpsilon(some, delta, a) })
+		return worstDivision(parts, func(some []part, tolerance float64) float64 { return partsEpsilon(some, delta, a, tolerance) })
 	}), nil
 }
 
@@ -46,40 +46,65 @@ type part struct {
 	units int
 }
 
-// mostDivisions bounds the work of worstDivision, which one run of a thousand units stays within.
-const mostDivisions = 40
+const (
+	// mostDivisions bounds the work of worstDivision, which one run of a thousand units stays within.
+	mostDivisions = 40
+	// coarsely is the tolerance of an ε that only has to rule divisions out.
+	coarsely = 0.03
+)
 
-// worstDivision bounds ε over all ways in which each run may divide its units between its two parts. The parts of a
-// run follow each other, and each has all of the run's units.
-//
-// It is a search by branch and bound. ε grows with the units of every part, so parts that together have more units
-// than their run bound a range of divisions. The range with the highest bound is halved until it is a single division.
-func worstDivision(parts []part, epsilon func([]part) float64) float64 {
-	type divisions struct {
-		parts []part
-		bound float64
+// divisions is a range of ways to divide each run's units between its two parts, which follow each other in parts.
+// Each part has the most units that it gets in this range. ε grows with these, so their ε bounds that of the range.
+type divisions struct {
+	parts []part
+	bound float64
+	final bool // the range is a single division, and its bound is tight
+}
+
+// widest returns the first part of the run whose units can be divided in most ways, and by how many units its parts
+// exceed the run's. whole has all of each run's units in each part.
+func (d divisions) widest(whole []part) (first, surplus int) {
+	widest, width := 0, 0
+	for i := 0; i < len(whole); i += 2 {
+		own := d.parts[i].units + d.parts[i+1].units - whole[i].units
+		if own > width && !whole[i].free() && !whole[i+1].free() {
+			widest = i
+			width = own
+		}
 	}
-	open := []divisions{{parts, epsilon(parts)}}
+	return widest, width
+}
+
+// worstDivision bounds ε over all divisions, by branch and bound: it halves the range with the highest bound, until
+// that is a single division.
+func worstDivision(whole []part, epsilon func(parts []part, tolerance float64) float64) float64 {
+	open := []divisions{{parts: whole, bound: math.Inf(1)}}
 	for {
 		slices.SortFunc(open, func(x, y divisions) int { return cmp.Compare(y.bound, x.bound) })
 		worst := open[0]
-		widest, width := 0, 0
-		for i := 0; i < len(parts); i += 2 {
-			surplus := worst.parts[i].units + worst.parts[i+1].units - parts[i].units
-			if surplus > width && !parts[i].free() && !parts[i+1].free() {
-				widest = i
-				width = surplus
-			}
-		}
-		if width == 0 || len(open) == mostDivisions {
+		i, surplus := worst.widest(whole)
+		switch {
+		case worst.final:
+			return worst.bound
+		case surplus == 0:
+			open[0] = divisions{worst.parts, epsilon(worst.parts, roughly), true}
+			continue
+		case len(open) == mostDivisions:
 			return worst.bound
 		}
+		// Of one run, a range that has all units in one part is hardly ever ruled out, and gets no bound of its own.
+		bounded := func(parts []part) divisions {
+			if len(whole) == 2 && max(parts[0].units, parts[1].units) == whole[0].units {
+				return divisions{parts: parts, bound: worst.bound}
+			}
+			return divisions{parts: parts, bound: epsilon(parts, coarsely)}
+		}
 		lower := slices.Clone(worst.parts)
-		lower[widest].units -= (width + 1) / 2
+		lower[i].units -= (surplus + 1) / 2
 		upper := slices.Clone(worst.parts)
-		upper[widest+1].units -= width/2 + 1
-		open[0] = divisions{lower, epsilon(lower)}
-		open = append(open, divisions{upper, epsilon(upper)})
+		upper[i+1].units -= surplus/2 + 1
+		open[0] = bounded(lower)
+		open = append(open, bounded(upper))
 	}
 }
 
@@ -87,7 +112,7 @@ func worstDivision(parts []part, epsilon func([]part) float64) float64 {
 func (c composition) free() bool { return len(c.mechanisms) == 0 && c.mu2 == 0 && !c.unnoised }
 
 // partsEpsilon returns ε of the composition of all parts.
-func partsEpsilon(parts []part, delta float64, a Adjacency) float64 {
+func partsEpsilon(parts []part, delta float64, a Adjacency, tolerance float64) float64 {
 	parts = slices.DeleteFunc(slices.Clone(parts), func(p part) bool { return p.units == 0 })
 	// mu2 is that of the steps without sampling, and sampledMu2 that which the others would have without it.
 	var mu2, sampledMu2, mostAddingLoss float64
@@ -115,14 +140,14 @@ func partsEpsilon(parts []part, delta float64, a Adjacency) float64 {
 			bound = min(bound, (gaussian(mu2)+mostAddingLoss)*(1+inflation))
 		}
 		if bound > worst {
-			worst = max(worst, min(bound, partsAlong(d, parts, mu2, delta)))
+			worst = max(worst, min(bound, partsAlong(d, parts, mu2, delta, tolerance)))
 		}
 	}
 	return worst
 }
 
 // partsAlong returns ε of the parts in one direction. Their steps without sampling have the given μ² together.
-func partsAlong(d direction, parts []part, mu2, delta float64) float64 {
+func partsAlong(d direction, parts []part, mu2, delta, tolerance float64) float64 {
 	var steps []step
 	var rounding float64
 	for _, p := range parts {
@@ -138,5 +163,5 @@ func partsAlong(d direction, parts []part, mu2, delta float64) float64 {
 	}
 	// Rounding may have lowered the masses, which δ pays for, and the losses, which ε does.
 	delta *= math.Exp(-rounding)
-	return newCurvature(steps, delta, roughly).solve(steps, delta).epsilon + rounding
+	return newCurvature(steps, delta, tolerance).solve(steps, delta).epsilon + rounding
 }

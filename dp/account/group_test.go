@@ -99,7 +99,13 @@ func TestWorstDivisionEqualsTryingAll(t *testing.T) {
 			want = max(want, training[i]+score[units-i])
 		}
 		both := part{composition{mu2: 1}, units}
-		got := worstDivision([]part{both, both}, func(p []part) float64 { return training[p[0].units] + score[p[1].units] })
+		got := worstDivision([]part{both, both}, func(p []part, tolerance float64) float64 {
+			exact := training[p[0].units] + score[p[1].units]
+			if tolerance == coarsely {
+				return exact * (1 + coarsely)
+			}
+			return exact
+		})
 		if got != want {
 			rt.Fatalf("found %v, want %v", got, want)
 		}

@@ -1,6 +1,9 @@
 package account
 
-import "math"
+import (
+	"math"
+	"sort"
+)
 
 // groupPair is the dominating pair (P, Q) of one step for several units together (docs/mechanism.md, "Several
 // units"). With φ the density of N(0, σ²), and i and j the numbers of sampled units on either side,
@@ -57,18 +60,25 @@ func logBinomial(n int, q float64) []float64 {
 
 // logRatio returns log(E φ(y-i) / φ(y)) for the given distribution of i, and its derivative in y.
 func (p *groupPair) logRatio(logProbabilities []float64, y float64) (value, slope float64) {
+	if len(logProbabilities) == 1 { // nobody is sampled
+		return 0, 0
+	}
 	precision := 1 / (p.sigma * p.sigma)
 	term := func(i int) float64 {
 		shift := float64(i)
 		return logProbabilities[i] + shift*(y-shift/2)*precision
 	}
-	most := math.Inf(-1)
-	for i := range logProbabilities {
-		most = max(most, term(i))
-	}
-	var sum, shifts float64
-	for i := range logProbabilities {
-		if x := term(i) - most; x > absorbed {
+	// The terms are concave in i.
+	peak := sort.Search(len(logProbabilities)-1, func(i int) bool { return term(i+1) <= term(i) })
+	most := term(peak)
+	sum := 1.0
+	shifts := float64(peak)
+	for _, step := range []int{1, -1} {
+		for i := peak + step; i >= 0 && i < len(logProbabilities); i += step {
+			x := term(i) - most
+			if x <= absorbed {
+				break
+			}
 			weight := math.Exp(x)
 			sum += weight
 			shifts += weight * float64(i)
@@ -147,9 +157,9 @@ func (p *groupPair) nodes(a, b float64, visit func(mass, loss float64)) {
 	integrate(a, b, scale, p.weigh(visit))
 }
 
-// outline takes panels of one standard deviation. There are far fewer of them than nodes takes for many units.
+// outline takes panels of three standard deviations. There are far fewer of them than nodes takes for many units.
 func (p *groupPair) outline(a, b float64, visit func(mass, loss float64)) {
-	integrate(a, b, func(float64) float64 { return p.sigma }, p.weigh(visit))
+	integrate(a, b, func(float64) float64 { return 3 * p.sigma }, p.weigh(visit))
 }
 
 // weigh returns a function that gives a node of a quadrature rule to visit, with its part of P's mass and its loss.
