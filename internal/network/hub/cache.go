@@ -177,7 +177,7 @@ func write(path, content string) error {
 	return disk.Replace(path, []byte(content), 0o666)
 }
 
-// An ETag is the SHA-256 of a file in LFS, and git's object id of any other.
+// An ETag is the SHA-256 of a file in LFS, and git's object id of any other. A mirror may give the plain SHA-1.
 var etagPattern = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
 
 func matches(path, etag string) bool {
@@ -189,6 +189,9 @@ func matches(path, etag string) bool {
 		fmt.Fprintf(h, "blob %d\x00", size)
 		return h
 	})
+	if sum != etag && len(etag) == 2*sha1.Size {
+		sum, err = digest(path, func(int64) hash.Hash { return sha1.New() })
+	}
 	return err == nil && sum == etag
 }
 

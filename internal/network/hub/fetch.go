@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -145,25 +147,66 @@ func (c *Client) store(ctx context.Context, repo string, s snapshot, names []str
 		if err != nil {
 			return err
 		}
-		files, total = append(files, f), total+f.size
+		files = append(files, f)
+		if f.size != unknownSize {
+			total += f.size
+		}
 	}
 	for _, f := range files {
-		if !matches(s.path("blobs", f.etag), f.etag) {
-			err := c.storeBlob(ctx, s.repoCache, f, func(n int64) {
-				if progress != nil {
-					progress(done+n, total)
-				}
-			})
-			if err != nil {
-				return err
+		var come int64
+		tell := func(n int64) {
+			come = n
+			if progress != nil {
+				progress(done+n, max(total, done+n))
 			}
+		}
+		var err error
+		switch {
+		case f.etag == "":
+			f.etag, err = c.storeUnnamed(ctx, s.repoCache, f, tell)
+		case matches(s.path("blobs", f.etag), f.etag):
+			if f.size != unknownSize {
+				come = f.size
+			}
+		default:
+			err = c.storeBlob(ctx, s.repoCache, f, tell)
+		}
+		if err != nil {
+			return err
 		}
 		if err := s.link(f.name, f.etag); err != nil {
 			return err
 		}
-		done += f.size
+		done += come
 	}
 	return nil
+}
+
+// storeUnnamed stores a file of which a mirror tells only the size, under the hash of what has come, and returns that.
+// No part is kept for a later command, since nothing could show that it is sound.
+func (c *Client) storeUnnamed(ctx context.Context, cache repoCache, f remoteFile, progress func(int64)) (string, error) {
+	if err := os.MkdirAll(cache.path("blobs"), 0o777); err != nil {
+		return "", err
+	}
+	path := cache.path("blobs", rand.Text()+".incomplete")
+	file, err := os.Create(path)
+	if err != nil {
+		return "", err
+	}
+	defer os.Remove(path)
+	defer file.Close()
+	hash := sha256.New()
+	if err := c.get(ctx, f, io.MultiWriter(file, hash), 0, progress); err != nil {
+		return "", err
+	}
+	if err := file.Sync(); err != nil {
+		return "", err
+	}
+	if err := file.Close(); err != nil {
+		return "", err
+	}
+	etag := hex.EncodeToString(hash.Sum(nil))
+	return etag, disk.Rename(path, cache.path("blobs", etag))
 }
 
 // storeBlob gives a blob its name once its hash is right. What has come of it stays for the next attempt.

@@ -20,7 +20,7 @@ func (c Client) addLicence(ctx context.Context, s snapshot) {
 	for _, name := range bases.CardLicence(s.file("")) {
 		for _, path := range bases.LicencesOnHub[name] {
 			var text []byte
-			err := c.do(ctx, http.MethodGet, c.Endpoint+"/"+path, 0, func(_ *http.Response, body io.Reader) (err error) {
+			err := c.do(ctx, request{method: http.MethodGet, address: c.Endpoint + "/" + path}, func(_ *http.Response, body io.Reader) (err error) {
 				text, err = io.ReadAll(io.LimitReader(body, bases.MaxLicenceBytes))
 				return err
 			})

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"net/http"
 	"net/url"
@@ -46,7 +47,7 @@ func (c *Client) listing(ctx context.Context, repo, revision string) (commit str
 		return err
 	}
 	err = c.retry(ctx, func() (bool, error) {
-		err := c.do(ctx, http.MethodGet, address, 0, read)
+		err := c.do(ctx, request{method: http.MethodGet, address: address}, read)
 		if op, ok := errors.AsType[*net.OpError](err); ok && (op.Op == "dial" || op.Op == "proxyconnect") {
 			err = unreachable{error: err} // a machine without a network is told so at once
 		}
@@ -58,75 +59,134 @@ func (c *Client) listing(ctx context.Context, repo, revision string) (commit str
 	return info.SHA, names, err
 }
 
-// remoteFile is a file of a commit.
+// remoteFile is a file of a commit. A mirror may tell only one of its hash and its size.
 type remoteFile struct {
-	name, address, etag string
-	size                int64
+	name, address string
+	etag          string // the hash; "" if it is unknown
+	size          int64  // unknownSize if it is unknown
 }
 
+const unknownSize = math.MaxInt64
+
 func (c *Client) stat(ctx context.Context, repo, commit, name string) (remoteFile, error) {
-	f := remoteFile{name: name, address: c.Endpoint + "/" + repo + "/resolve/" + commit + "/" + name}
-	read := func(r *http.Response, _ io.Reader) (err error) {
+	f := remoteFile{name: name, address: c.Endpoint + "/" + repo + "/resolve/" + commit + "/" + name, size: unknownSize}
+	read := func(r *http.Response, _ io.Reader) error {
 		// For a file in LFS the hub redirects, and tells of the file behind that.
-		f.etag = strings.Trim(strings.TrimPrefix(cmp.Or(r.Header.Get("X-Linked-Etag"), r.Header.Get("ETag")), "W/"), `"`)
-		f.size, err = strconv.ParseInt(cmp.Or(r.Header.Get("X-Linked-Size"), r.Header.Get("Content-Length")), 10, 64)
-		if err != nil || f.size < 0 || !etagPattern.MatchString(f.etag) {
-			return fmt.Errorf("%s names no hash and size for %s", c.host(), name)
+		etag := r.Header.Get("X-Linked-Etag")
+		length := r.Header.Get("X-Linked-Size")
+		if r.StatusCode == http.StatusOK {
+			etag = cmp.Or(etag, r.Header.Get("ETag"))
+			length = cmp.Or(length, r.Header.Get("Content-Length"))
+		}
+		etag = strings.Trim(strings.TrimPrefix(etag, "W/"), `"`)
+		if etagPattern.MatchString(etag) {
+			f.etag = etag
+		}
+		if size, err := strconv.ParseInt(length, 10, 64); err == nil && size >= 0 {
+			f.size = size
+		}
+		if f.etag == "" && f.size == unknownSize {
+			return fmt.Errorf("%s names neither a hash nor a size for %s, so a download could not be checked: set %s to another mirror", c.host(), name, endpointVariable)
 		}
 		return nil
 	}
-	err := c.retry(ctx, func() (bool, error) { return false, c.do(ctx, http.MethodHead, f.address, 0, read) })
+	ask := request{method: http.MethodHead, address: f.address, describe: true}
+	err := c.retry(ctx, func() (bool, error) {
+		err := c.do(ctx, ask, read)
+		if ask.method == http.MethodHead && answered(err, http.StatusMethodNotAllowed, http.StatusNotImplemented) {
+			ask.method = http.MethodGet
+			err = c.do(ctx, ask, read)
+		}
+		return false, err
+	})
 	return f, err
+}
+
+var errOtherRange = errors.New("the mirror sends another part of the file than was asked for")
+
+// firstByte returns the place in the file at which an answer begins. A server may ignore a range.
+func firstByte(r *http.Response) (int64, error) {
+	text := r.Header.Get("Content-Range")
+	if r.StatusCode != http.StatusPartialContent {
+		return 0, nil
+	}
+	if text == "" {
+		text = strings.Replace(r.Request.Header.Get("Range"), "=", " ", 1)
+	}
+	var first int64
+	_, err := fmt.Sscanf(text, "bytes %d-", &first)
+	return first, err
 }
 
 // get downloads a file but for the bytes that are done, and resumes where a connection was cut.
 func (c *Client) get(ctx context.Context, f remoteFile, to io.Writer, done int64, progress func(int64)) error {
-	read := func(r *http.Response, body io.Reader) (err error) {
-		if r.StatusCode != http.StatusPartialContent { // the server has ignored the range
-			_, err = io.CopyN(io.Discard, body, done)
+	read := func(r *http.Response, body io.Reader) error {
+		first, err := firstByte(r)
+		if err != nil || first > done {
+			return errOtherRange
 		}
+		_, err = io.CopyN(io.Discard, body, done-first)
 		for err == nil && done < f.size {
 			var n int64
 			n, err = io.CopyN(to, body, min(f.size-done, 1<<20))
 			done += n
 			progress(done)
 		}
-		if err == io.EOF {
-			return c.lost(ctx, io.ErrUnexpectedEOF)
+		switch {
+		case err != io.EOF:
+			return err
+		case f.size == unknownSize: // The hash tells whether that was all.
+			return nil
 		}
-		return err
+		return c.lost(ctx, io.ErrUnexpectedEOF)
 	}
+	takesRanges := true
 	return c.retry(ctx, func() (bool, error) {
 		before := done
-		err := c.do(ctx, http.MethodGet, f.address, done, read)
+		if takesRanges && done > 0 {
+			err := c.do(ctx, request{method: http.MethodGet, address: f.address, offset: done}, read)
+			if !errors.Is(err, errOtherRange) && !answered(err, http.StatusRequestedRangeNotSatisfiable, http.StatusBadRequest, http.StatusNotImplemented) {
+				return done > before, err
+			}
+			takesRanges = false
+		}
+		err := c.do(ctx, request{method: http.MethodGet, address: f.address}, read)
 		return done > before, err
 	})
+}
+
+// request asks for the bytes at an address, from offset on.
+type request struct {
+	method, address string
+	offset          int64
+	// describe says that only the headers count, so that a redirect which describes the file is not followed.
+	describe bool
 }
 
 type readFunc func([]byte) (int, error)
 
 func (f readFunc) Read(b []byte) (int, error) { return f(b) }
 
-// do requests the bytes from offset on, and has a successful answer read. It gives up after
+// do makes a request, and has a successful answer read. It gives up after
 // c.Timeout of silence.
-func (c *Client) do(ctx context.Context, method, address string, offset int64, read func(*http.Response, io.Reader) error) error {
+func (c *Client) do(ctx context.Context, r request, read func(*http.Response, io.Reader) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	silence := time.AfterFunc(c.Timeout, func() { cancel(fmt.Errorf("silent for %v; see %s", c.Timeout, timeoutVariable)) })
 	defer silence.Stop()
-	request, err := http.NewRequestWithContext(ctx, method, address, nil)
-	if err != nil || request.URL.Host == "" {
+	sent, err := http.NewRequestWithContext(ctx, r.method, r.address, nil)
+	if err != nil || sent.URL.Host == "" {
 		return fmt.Errorf("%s is no address such as https://huggingface.co", endpointVariable)
 	}
-	request.Header.Set("User-Agent", "dploda/"+buildinfo.Version)
-	request.Header.Set("Accept-Encoding", "identity") // so that Content-Length is the file's
-	if offset > 0 {
-		request.Header.Set("Range", fmt.Sprintf("bytes=%d-", offset))
+	sent.Header.Set("User-Agent", "dploda/"+buildinfo.Version)
+	sent.Header.Set("Accept-Encoding", "identity") // so that Content-Length is the file's
+	if r.offset > 0 {
+		sent.Header.Set("Range", fmt.Sprintf("bytes=%d-", r.offset))
 	}
 	if c.sendsToken() {
-		request.Header.Set("Authorization", "Bearer "+c.Token)
+		sent.Header.Set("Authorization", "Bearer "+c.Token)
 	}
-	response, err := (&http.Client{Transport: c.transport, CheckRedirect: redirect}).Do(request)
+	response, err := (&http.Client{Transport: c.transport, CheckRedirect: r.redirect}).Do(sent)
 	if err != nil {
 		return c.lost(ctx, err)
 	}
@@ -147,11 +207,12 @@ func (c *Client) do(ctx context.Context, method, address string, offset int64, r
 func (c *Client) sendsToken() bool { return c.Token != "" && !c.Anonymous }
 
 // redirect keeps the token from the hosts that serve large files.
-func redirect(next *http.Request, via []*http.Request) error {
+func (r request) redirect(next *http.Request, via []*http.Request) error {
 	if len(via) > maxRedirects {
 		return errors.New("too many redirects")
 	}
-	if next.Method == http.MethodHead && next.Response.Header.Get("X-Linked-Size") != "" {
+	// The storage's own ETag may look like a hash, and be none.
+	if h := next.Response.Header; r.describe && h.Get("X-Linked-Etag")+h.Get("X-Linked-Size") != "" {
 		return http.ErrUseLastResponse
 	}
 	if hub := via[0].URL; next.URL.Scheme != hub.Scheme || next.URL.Host != hub.Host {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
 	"time"
 
@@ -18,9 +19,16 @@ type unreachable struct {
 	error
 	transient bool          // another attempt may succeed
 	wait      time.Duration // that the hub has asked for
+	status    int           // of the answer; 0 if there was none
 }
 
 func (u unreachable) Unwrap() error { return u.error }
+
+// answered reports whether an error is an answer with one of some statuses.
+func answered(err error, statuses ...int) bool {
+	failure, _ := errors.AsType[unreachable](err)
+	return slices.Contains(statuses, failure.status)
+}
 
 var errToken = errors.New("does not accept the token")
 
@@ -77,7 +85,7 @@ func (c *Client) statusError(r *http.Response) error {
 	}
 	switch {
 	case status == http.StatusRequestTimeout, status == http.StatusTooManyRequests, status >= http.StatusInternalServerError:
-		return unreachable{errors.New(answer), true, requestedWait(r.Header)}
+		return unreachable{errors.New(answer), true, requestedWait(r.Header), status}
 	case status == http.StatusUnauthorized && c.sendsToken():
 		return fmt.Errorf("%s %w: set %s to a valid one, or run 'hf auth login'", c.host(), errToken, tokenVariable)
 	case cause == "GatedRepo" && c.sendsToken():
@@ -87,7 +95,7 @@ func (c *Client) statusError(r *http.Response) error {
 	case cause == "RevisionNotFound":
 		return errors.New("the model has no such branch, tag or commit")
 	case status != http.StatusUnauthorized && status != http.StatusForbidden && status != http.StatusNotFound:
-		return unreachable{error: errors.New(answer)}
+		return unreachable{error: errors.New(answer), status: status}
 	case c.sendsToken():
 		return fmt.Errorf("%s: check the name and the revision, and that the token may read this model", answer)
 	}
