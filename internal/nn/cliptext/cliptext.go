@@ -85,16 +85,23 @@ func LoadConfig(folder string) (*Encoder, error) {
 	return e, nil
 }
 
-var layerNumber = regexp.MustCompile(`\bencoder\.layers\.(\d+)\.`)
+var (
+	layerNumber = regexp.MustCompile(`\bencoder\.layers\.(\d+)\.`)
+	otherPart   = regexp.MustCompile(`\b(vision_model|visual_projection|text_projection|logit_scale|logit_bias)\b`)
+)
 
-// uses leaves out the tensors that CLIPTextModel ignores: the numbers 0 to 76 that earlier releases of transformers saved,
-// a projection, and the last layers where the config has fewer ("clip skip").
+// uses leaves out the tensors that CLIPTextModel ignores: the other parts of CLIP, such as its projections and its image
+// encoder, the numbers 0 to 76 that earlier releases of transformers saved, and the last layers where the config has
+// fewer ("clip skip").
 func (c config) uses(name string) bool {
+	if otherPart.MatchString(name) {
+		return false
+	}
 	if m := layerNumber.FindStringSubmatch(name); m != nil {
 		layer, _ := strconv.Atoi(m[1]) // too large a number gives the largest
 		return layer < c.Layers
 	}
-	return !strings.HasSuffix(name, "position_ids") && !strings.HasSuffix(name, "text_projection.weight")
+	return !strings.HasSuffix(name, "position_ids")
 }
 
 func (e *Encoder) loadWeights(path string) (err error) {

@@ -73,3 +73,26 @@ func TestWhatIsSavedIsTheSameEncoderAndFaultsAreNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestTheOtherPartsOfCLIPArePassedOver(t *testing.T) {
+	e, err := Load(filepath.Join(fixture, "base"))
+	must(t, err)
+	folder := t.TempDir()
+	must(t, e.Save(folder))
+	tensors := slices.Clone(e.tensors)
+	for _, name := range []string{
+		"logit_scale", "text_projection.weight", "text_projection.bias", "visual_projection.weight",
+		"vision_model.encoder.layers.0.mlp.fc1.bias", "vision_model.embeddings.class_embedding",
+	} {
+		tensors = append(tensors, safetensors.Tensor{Name: name, Dims: []int{1}, Data: []float32{1}})
+	}
+	must(t, safetensors.Write(filepath.Join(folder, WeightsPath), tensors, nil))
+	again, err := Load(folder)
+	if err != nil || again.Hash != e.Hash {
+		t.Errorf("it is another encoder (%v)", err)
+	}
+	whole := slices.Concat([]byte(`{"model_type": "clip", "text_config": `), e.texts[ConfigPath], []byte("}"))
+	if c, err := parseConfig(whole); err != nil || c.Width != e.config.Width {
+		t.Errorf("the config of a whole CLIP gives %+v (%v)", c, err)
+	}
+}

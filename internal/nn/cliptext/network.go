@@ -23,18 +23,24 @@ type config struct {
 	Activation string  `json:"hidden_act"`
 	Eps        float32 `json:"layer_norm_eps"`
 	Masked     bool    `json:"use_attention_mask"`
+	// Text is the text encoder's part, in the config of a whole CLIP.
+	Text json.RawMessage `json:"text_config"`
 }
 
 const (
-	modelType = "clip_text_model"
-	quickGELU = "quick_gelu" // Stable Diffusion 1
-	exactGELU = "gelu"       // Stable Diffusion 2
+	modelType      = "clip_text_model"
+	wholeModelType = "clip"
+	quickGELU      = "quick_gelu" // Stable Diffusion 1
+	exactGELU      = "gelu"       // Stable Diffusion 2
 )
 
 func parseConfig(content []byte) (config, error) {
 	c := config{Type: modelType, Vocabulary: 49408, Positions: 77, Width: 512, Inner: 2048, Layers: 12, Heads: 8, Activation: quickGELU, Eps: 1e-5}
 	if err := json.Unmarshal(content, &c); err != nil {
 		return c, fmt.Errorf("it is damaged: %w", err)
+	}
+	if c.Type == wholeModelType && c.Text != nil {
+		return parseConfig(c.Text)
 	}
 	switch {
 	case c.Type != modelType:
