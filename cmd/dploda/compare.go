@@ -30,7 +30,7 @@ type compareFlags struct {
 	out, data, state string
 	dryRun, measure  bool
 	sweep            []string
-	seeds            int
+	seeds            string
 	tuneAdapters     bool
 }
 
@@ -53,13 +53,14 @@ The exit code is 1 if a cell's run failed. The file and its rule: docs/evaluatio
 	f.register(cmd)
 	flags := cmd.Flags()
 	flags.StringArrayVar(&f.sweep, "sweep", nil, "a key of the run and its values, such as adapter.rank=2,4,8; repeat it for all combinations")
-	flags.IntVar(&f.seeds, "seeds", 3, "runs for each combination of a sweep")
+	flags.StringVar(&f.seeds, "seeds", "3", "the number of runs for each combination of a sweep, or their seeds, as in 42,43,44 or [42]")
 	flags.BoolVar(&f.tuneAdapters, "tune-adapters", false, "let the adapters' rank and layers follow each ε, as in single runs")
 	flags.StringVar(&f.out, "out", "", "the comparison's folder (default run/NAME for a file NAME.yaml)")
 	flags.StringVar(&f.data, "data", "", "folder of the images, here or on the cluster's machines (default for private ones: $DPLODA_DATA_DIR)")
 	flags.StringVar(&f.state, "state", "", "the site's state folder with ledger and secrets (default $XDG_STATE_HOME/dploda)")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "print the grid and what it costs, and stop")
 	flags.BoolVar(&f.measure, "measure", true, "measure this machine for some seconds a method; =false prints no hours")
+	watchRepeats(cmd)
 	return cmd
 }
 

@@ -146,7 +146,7 @@ workers: {threads: 1}
 	}
 	command := append([]string{"compare", config, "--sweep", "adapter.rank=1,2,3", "--seeds", "1", "--data", privateImages(t, 11), "--out", out, "--measure=false"}, there...)
 	p := start(t, command...)
-	if !p.until(anyFile(out, "cells", "lora-*", jobFile)) {
+	if !p.until(anyFile(out, "cells", "lora-*", compare.JobFile)) {
 		t.Fatal(p.stderr.String())
 	}
 	p.strike(syscall.SIGKILL)

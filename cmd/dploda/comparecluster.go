@@ -30,9 +30,6 @@ type clusterSite struct {
 	jobs     map[string]api.Job // by their cells' folders
 }
 
-// jobFile has a cell's job id, in its folder.
-const jobFile = "job"
-
 // queuedAhead leaves half of the cluster's queue to others.
 const queuedAhead = jobs.MaxWaiting / 2
 
@@ -91,7 +88,7 @@ func (s *clusterSite) queue(ctx context.Context, c *compare.Cell) (api.Job, erro
 // jobOf is a cell's job id. It is durable before the cluster hears of it, so that no kill makes a
 // second job, which would spend the cell's ε again.
 func jobOf(c *compare.Cell) (id jobs.ID, err error) {
-	path := filepath.Join(c.Folder, jobFile)
+	path := filepath.Join(c.Folder, compare.JobFile)
 	text, err := os.ReadFile(path)
 	if !errors.Is(err, fs.ErrNotExist) {
 		if err == nil && id.UnmarshalText(text) != nil {

@@ -86,6 +86,7 @@ func execute(ctx context.Context, args []string) int {
 }
 
 func newRoot() *cobra.Command {
+	var version bool
 	root := &cobra.Command{
 		Use:   "dploda",
 		Short: "dploda is a distributed, data-parallel trainer of DP-LoDA",
@@ -101,8 +102,15 @@ Every machine that trains reads all images of its site. Spent ε does not come b
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true},
 		Args:              noArgs,
 		PersistentPreRunE: refuseWritingIntoShare,
-		RunE:              func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if version {
+				_, err := fmt.Fprint(cmd.OutOrStdout(), versionText())
+				return err
+			}
+			return cmd.Help()
+		},
 	}
+	root.Flags().BoolVar(&version, "version", false, "print the version and the device")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if words := cmd.Flags().Args(); cmd.HasSubCommands() && len(words) > 0 { // the flag may be a mistyped command's
 			if err := cmd.ValidateArgs(words); err != nil {

@@ -20,7 +20,7 @@ const measureTime = 10 * time.Second
 
 func newPlan() *cobra.Command {
 	var f siteFlags
-	var epsilons, cluster string
+	var epsilons, cluster, board string
 	var measure bool
 	var o forecast.Options
 	cmd := &cobra.Command{
@@ -30,7 +30,8 @@ func newPlan() *cobra.Command {
 memory, and a sentence of advice. Steps and batch stay those of the config; the noise is calibrated
 to each ε. It measures this machine for about 10 seconds on random images. Of the private files it
 reads only the table of units, to tell the owner how many there are. With DPLODA_CLUSTER set and
-without --state, it asks that cluster whether its budget allows the run.
+without --state, it asks that cluster whether its budget allows the run. It also writes the report's
+first page as it will be, for an ethics board to read before any ε is spent.
 
 What the figures mean: docs/planning.md.`,
 		Args: oneArg("the config file, for example examples/default.yaml"),
@@ -78,6 +79,9 @@ What the figures mean: docs/planning.md.`,
 			if err != nil {
 				return err
 			}
+			if err := addBoardPage(forecast, spec, args[0], board); err != nil {
+				return err
+			}
 			tellOfUnits(cmd, f.json, spec, data)
 			return f.show(cmd, forecast, forecast.Text())
 		},
@@ -85,6 +89,7 @@ What the figures mean: docs/planning.md.`,
 	f.register(cmd)
 	cmd.Flags().StringVar(&epsilons, "epsilon", "1,3,8,10", "the ε to compare, with commas between them")
 	cmd.Flags().StringVar(&cluster, "cluster", "", "also estimate the time on MACHINESxTHREADS, for example 4x16")
+	cmd.Flags().StringVar(&board, "board", "", "the file of the page for an ethics board, or none (default NAME.board.html beside NAME.yaml)")
 	cmd.Flags().BoolVar(&measure, "measure", true, "measure this machine for about 10 seconds; =false prints no hours")
 	return cmd
 }

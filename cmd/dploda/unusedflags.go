@@ -33,7 +33,7 @@ func (v *singleValue) Set(text string) error {
 	name := v.flag.Name
 	switch earlier := v.earlier; {
 	case !v.flag.Changed || text == earlier:
-	case slices.Contains(readingFlags, name):
+	case slices.Contains(readingFlags, name), name == "seeds": // Its last value would be taken for the number of runs.
 		return fmt.Errorf("it takes one value, and %q was given before", earlier)
 	case name == "skip-checks" || name == "crop-margins":
 		text = earlier + "," + text

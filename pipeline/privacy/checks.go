@@ -49,7 +49,11 @@ func NewChecks(enforced []string) *Checks {
 	return c
 }
 
-const checkPeople, checkSpelling = "people", "spelling"
+const (
+	checkPeople   = "people"
+	checkCopies   = "copies"
+	checkSpelling = "spelling"
+)
 
 // OwnersUnits says that the owner chose the units, and that they were not checked for being persons. The check for people then only warns of a person in several, and
 // refuses nothing but names that are spelt in two ways.

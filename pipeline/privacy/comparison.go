@@ -52,7 +52,7 @@ type ComparisonCell struct {
 }
 
 // NewComparison says what the ledger has of cells, of which it reads Cell and RunID. Each must be
-// a complete run with real noise, charged to the domain named.
+// a complete or closed run with real noise, charged to the domain named.
 func NewComparison(view ledger.View, name string, cells []ComparisonCell) (*Comparison, error) {
 	d, known := view.Domain(name)
 	if !known {
@@ -70,8 +70,8 @@ func NewComparison(view ledger.View, name string, cells []ComparisonCell) (*Comp
 	for _, cell := range cells {
 		id, err := ledger.ParseRunID(cell.RunID)
 		run, known := view.Run(id)
-		if err != nil || !known || !run.Complete() || run.Admit.TestMode || run.Admit.Domain != name {
-			return nil, fmt.Errorf("cell %q is no complete run of data domain %s in this ledger", cell.Cell, name)
+		if err != nil || !known || !run.Ended() || run.Admit.TestMode || run.Admit.Domain != name {
+			return nil, fmt.Errorf("cell %q is no complete or closed run of data domain %s in this ledger", cell.Cell, name)
 		}
 		a := run.Admit
 		cell.Spec, cell.Charges, cell.EpsilonBudget, cell.Delta = a.Spec.String(), charges(run), a.Budget.Epsilon(), a.Budget.Delta()

@@ -51,7 +51,7 @@ func threatModel(public bool, runs ...ledger.RunView) []string {
 		"does not cover runs on edited copies of these images. Within one record of runs, dploda limits the total ε that is spent on an image. But it recognises the image only by its exact pixels. A scaled, cropped or re-encoded copy could escape that limit, and so could another image of the same person",
 		"assumes that a person is at most one unit in each run of the data domain. dploda refuses a run that merges or splits the units of images that it recognises from a run whose units it has recorded",
 		"covers whether a person has withdrawn. No step reads a person whose withdrawal was recorded before the run began or was resumed, and this statement never says whether there was one",
-		"does not hide that the images passed the input checks, because a run starts only if they do")
+		"does not hide that the images passed those input checks that were enforced, because a run starts only if they do")
 }
 
 // aboutSecret says what has become of the sampling secrets. A restored run had several.

@@ -3,8 +3,14 @@ package privacy
 // Settings are the parts of a config that describe the images and show in a run's results. The
 // owner declares them public: they get no noise, and ε does not cover them.
 type Settings struct {
-	// About is the owner's own description.
-	About      string   `json:"about,omitempty"`
+	// These five are the owner's own words: what the run is for, who answers for it and how to reach them, the images'
+	// licence, and how to withdraw.
+	About      string `json:"about,omitempty"`
+	Owner      string `json:"owner,omitempty"`
+	Contact    string `json:"contact,omitempty"`
+	Licence    string `json:"licence,omitempty"`
+	Withdrawal string `json:"withdrawal,omitempty"`
+
 	ClassNames []string `json:"class_names"`
 	// Prompts are those of the classes, on a text-to-image base.
 	Prompts  []string `json:"prompts,omitempty"`
@@ -46,6 +52,10 @@ The owner of the images declared the settings below to be public. The owner may 
 and their labels. No noise was added to these settings, so **the guarantee does not cover what they reveal**.
 
 {{with .About}}    about:      {{printf "%q" .}}
+{{end}}{{with .Owner}}    owner:      {{printf "%q" .}}
+{{end}}{{with .Contact}}    contact:    {{printf "%q" .}}
+{{end}}{{with .Licence}}    licence:    {{printf "%q" .}}
+{{end}}{{with .Withdrawal}}    withdrawal: {{printf "%q" .}}
 {{end}}    classes:    {{template "names" .ClassNames}}{{with .ClassLabel}} (the label {{printf "%q" .}}){{end}}
 {{with .Prompts}}    prompts:    {{template "names" .}}
 {{end}}{{range .Labels}}    label:      {{printf "%q" .Name}} ({{.Kind}}): {{template "names" .Values}}

@@ -39,6 +39,8 @@ type Statement struct {
 	RDPEpsilonSpent   float64 `json:"rdp_epsilon_spent"`
 	// Membership is of the granted charges; a stored statement may lack it.
 	Membership Membership `json:"membership_inference,omitempty"`
+	// Several is absent where each person is said to be protected, and a stored statement may lack it.
+	Several Several `json:"epsilon_of_several_units,omitempty"`
 
 	// Kinds lists the device types that could take part, if there are several.
 	Kinds []string `json:"kinds_of_device,omitempty"`
@@ -82,6 +84,10 @@ type Statement struct {
 
 	// Images counts those in the folder by their origin, for the text alone; "" if that is unknown.
 	Images string `json:"-"`
+
+	// The figures are computed from these two, which a statement that was read from a file lacks.
+	granted   domain.Cases
+	adjacency account.Adjacency
 }
 
 // StatementBase is the public model on which the run is built.
@@ -196,19 +202,40 @@ func NewStatement(view ledger.View, id ledger.RunID) (*Statement, error) {
 	if s.Domain, err = DescribeDomain(view, d); err != nil {
 		return nil, err
 	}
-	if s.EpsilonGranted, s.RDPEpsilonGranted, err = epsilons(domain.CasesGrantedTo(run), s.Delta, d.Register.Adjacency); err != nil {
+	if err := s.grant(domain.CasesGrantedTo(run), domain.AccountantsAdjacency(d.Register.Adjacency)); err != nil {
 		return nil, err
 	}
 	if s.EpsilonSpent, s.RDPEpsilonSpent, err = epsilons(domain.SpentCases(run), s.Delta, d.Register.Adjacency); err != nil {
-		return nil, err
-	}
-	if s.Membership, err = WorstMembership(domain.CasesGrantedTo(run), domain.AccountantsAdjacency(d.Register.Adjacency)); err != nil {
 		return nil, err
 	}
 	for _, p := range run.Phases {
 		s.Mechanisms = append(s.Mechanisms, describeSpending(p))
 	}
 	return s, s.describeSites(view, run)
+}
+
+// Planned returns what the statement of a run with these mechanisms will promise. It has nothing that a ledger adds.
+func Planned(mechanisms []plan.Mechanism, unit ledger.Unit, delta float64, a account.Adjacency) (*Statement, error) {
+	s := &Statement{Unit: unit.String(), Delta: delta, Adjacency: a.String()}
+	for _, m := range mechanisms {
+		s.Mechanisms = append(s.Mechanisms, DescribePhase(m, 0))
+	}
+	err := s.grant(domain.GrantedCases(mechanisms), a)
+	return s, err
+}
+
+// grant computes the figures of all charges that the run may make.
+func (s *Statement) grant(granted domain.Cases, a account.Adjacency) error {
+	s.granted = granted
+	s.adjacency = a
+	g, err := granted.Epsilon(s.Delta, a)
+	if err != nil {
+		return err
+	}
+	s.EpsilonGranted = g.Epsilon
+	s.RDPEpsilonGranted = g.RDPEpsilon
+	s.Membership, err = WorstMembership(granted, a)
+	return err
 }
 
 // OfShare says that the run trained on a share of the units.

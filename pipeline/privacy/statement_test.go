@@ -214,7 +214,7 @@ func TestSchemaHasTheStatementsFields(t *testing.T) {
 	}
 	keys := func(m map[string]any) []string { return slices.Collect(maps.Keys(m)) }
 	compare("a statement", reflect.TypeFor[Statement](), slices.Collect(maps.Keys(schema.Properties)))
-	compare("a statement that is complete", reflect.TypeFor[Statement](), append(schema.Required, "declared_size", "unit_rule", "unit_declared", "file_list", "kinds_of_device", "membership_inference", "files_sha256", "settings_declared_public", "input_checks", "sites")) // which are optional
+	compare("a statement that is complete", reflect.TypeFor[Statement](), append(schema.Required, "declared_size", "unit_rule", "unit_declared", "file_list", "kinds_of_device", "membership_inference", "epsilon_of_several_units", "files_sha256", "settings_declared_public", "input_checks", "sites")) // which are optional
 	compare("a phase", reflect.TypeFor[StatementPhase](), keys(schema.Properties["mechanisms"].Items.Properties))
 	domain := schema.Properties["domain"].Properties
 	compare("a domain", reflect.TypeFor[Domain](), keys(domain))

@@ -47,10 +47,11 @@ This folder was made by one run of dploda, which used private images to train {{
 The run is (ε, δ)-differentially private with **ε = {{up .EpsilonGranted}}** at **δ = {{printf "%g" .Delta}}**.
 
 {{if eq .Unit "image"}}**The unit of protection is one image.** Wherever this statement says "unit", it means one image.
-A person who has m images in the data is protected less: for that person the bound is m·ε, with a larger δ.
+A person who has several images in the data is protected less.
 {{else}}**The guarantee protects all images of one unit together**, however many they are.
 A unit is {{or .UnitRule "a set of images that belong together, such as one patient's"}}.
 A person who has several units in the data is protected less.
+{{end}}{{with .Several}}At the same δ, that person's ε is {{.Of (print $.Protected "s")}}. Exact copies under another name count among these.
 {{end}}{{.Declaration}}
 
 {{.Definition}}
@@ -207,6 +208,8 @@ func (s *Statement) Declaration() string {
 		return "The owner chose not to protect whole persons, or the images are not of people."
 	case s.UnitDeclared == "":
 		return fmt.Sprintf("The owner has not declared whether a person may have several %ss.", s.Protected())
+	case !s.ProtectsPersons():
+		return fmt.Sprintf("The owner declares that nobody has more than one %s in the data. The checks that could contradict this were not enforced, so this statement promises nothing for whole persons.", s.Protected())
 	}
 	return fmt.Sprintf("The owner declares that nobody has more than one %s in the data, so that each person is protected. dploda cannot prove that.", s.Protected())
 }

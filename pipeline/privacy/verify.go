@@ -111,6 +111,9 @@ func Verify(path, ledgerPath string) (*Verification, error) {
 	}
 	v.passInherited(stated.FileList, found.Domain)
 	v.compare(stated, found)
+	if err := v.compareSeveral(stated.Several, found); err != nil {
+		return nil, err
+	}
 	run, _ := then.Run(id)
 	v.compareKinds(stated.Kinds, run.Kinds)
 	if err := v.compareParts(stated, run); err != nil {

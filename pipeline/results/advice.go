@@ -29,6 +29,17 @@ func (r *Report) advice(runDir string) string {
 // ownersCommand matches the commands that measure a run on its real images.
 var ownersCommand = regexp.MustCompile(`\bdploda (accuracy|nearest)`)
 
+// subject names the classifier that the score is of. Every verdict names it, since the direct classifier's figure may
+// stand in between.
+func (r *Report) subject() string {
+	if r.Direct {
+		return directClassifier
+	}
+	return "the synthetic-trained classifier"
+}
+
+const directClassifier = "the direct classifier"
+
 func (r *Report) judgement(runDir string) string {
 	switch s := r.Score; {
 	case r.Unmeasured(), s != nil && s.Accuracy == nil && !s.Balanced():
@@ -38,33 +49,35 @@ func (r *Report) judgement(runDir string) string {
 	case s == nil:
 		return ""
 	case !s.Poor() || s.Inconclusive():
-		return s.Advice()
-	case r.Failure != nil:
-		return "That is poor, because " + r.Failure.Headline() + "."
+		return s.Advice(r.subject())
+	}
+	poor := "The accuracy of " + r.subject() + " is poor"
+	if r.Failure != nil {
+		return poor + ", because " + r.Failure.Headline() + "."
 	}
 	costly := section.AnotherRun
 	if len(r.EndedShort) > 0 {
 		costly = "The phase that ended short may be to blame."
 	}
 	if r.Direct || len(r.Classifiers) == 0 {
-		return "That is poor. " + costly
+		return poor + ". " + costly
 	}
 	if private := r.Score.Private; private != nil {
 		gap, clear := r.Score.Gap()
 		switch {
 		case clear:
-			return fmt.Sprintf("That is poor, but the direct classifier is %.0f points better. So the likely cause is not the privacy noise: the synthetic images lose what the run has learnt, "+
+			return poor + fmt.Sprintf(", but the direct classifier is %.0f points better. So the likely cause is not the privacy noise: the synthetic images lose what the run has learnt, "+
 				"or a small network cannot learn it from them. To classify, use the direct classifier, with 'dploda classify'. To learn from the images, start from a pre-trained network.", 100*gap)
 		case private.Poor():
-			return "That is poor, and so is the direct classifier, which learnt from the real images. So the likely cause lies before the synthetic images: " +
+			return poor + ", and so is that of the direct classifier, which learnt from the real images. So the likely cause lies before the synthetic images: " +
 				"too few units for this ε, or classes that the encoder cannot tell apart at this size. " + costly
 		}
 	}
 	cause, flags := r.diagnose(r.Classifiers[0])
 	if flags == "" {
-		return fmt.Sprintf("That is poor, and the images are the likely cause, not the classifier: %s. Looking at the images beside real ones, with 'dploda nearest', costs no ε. %s", cause, costly)
+		return poor + fmt.Sprintf(", and the images are the likely cause, not the classifier: %s. Looking at the images beside real ones, with 'dploda nearest', costs no ε. %s", cause, costly)
 	}
-	return fmt.Sprintf("That is poor, but the classifier may be the cause, not the generator: %s. This costs no ε: 'dploda retrain --run %s %s --out retrained'%s. "+
+	return poor + fmt.Sprintf(", but the classifier may be the cause, not the generator: %s. This costs no ε: 'dploda retrain --run %s %s --out retrained'%s. "+
 		"The owner can measure the result with 'dploda accuracy --classifier retrained/%s'. If the new classifier is poor too, the generator is to blame. %s",
 		cause, terminal.Quote(runDir), flags, r.retrainingTime(r.Classifiers[0]), RetrainedFile, costly)
 }

@@ -12,7 +12,7 @@ func TestTheScoreComesFirstWithChanceAndAdvice(t *testing.T) {
 		s := section.NewScore(right, 500-right, 5)
 		s.Chance = 0.125
 		lines := strings.Split((&Report{Name: "cells", Score: s}).Summary("run"), "\n")
-		if !strings.HasSuffix(lines[1], "from noisy counts; always answering the same class gives 12.5 % if the classes are equally large, and more otherwise") || strings.Contains(lines[2], "That is poor") != poor {
+		if !strings.HasSuffix(lines[1], "from noisy counts; always answering the same class gives 12.5 % if the classes are equally large, and more otherwise") || strings.Contains(lines[2], "The accuracy of the synthetic-trained classifier is poor") != poor {
 			t.Errorf("with %v of 500 right:\n%s", right, strings.Join(lines, "\n"))
 		}
 	}
@@ -94,8 +94,8 @@ func TestAnAccuracyClearOfTheMajorityShowsLearning(t *testing.T) {
 	for right, doubted := range map[float64]bool{100: false, 80: true, 62: true} {
 		s := section.NewScore(right, 100-right, 10)
 		s.ByClass = &ScoreByClass{Measured: 1, MajorityAccuracy: new(0.62), Classes: make([]NoisyRecall, 2)}
-		if strings.Contains(s.Advice(), "does not show") != doubted {
-			t.Errorf("%s: %q", s.Sentence(), s.Advice())
+		if strings.Contains(s.Advice("it"), "does not show") != doubted {
+			t.Errorf("%s: %q", s.Sentence(), s.Advice("it"))
 		}
 	}
 }

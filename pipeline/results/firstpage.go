@@ -1,6 +1,7 @@
 package results
 
 import (
+	"bytes"
 	"cmp"
 	_ "embed"
 	"fmt"
@@ -14,6 +15,9 @@ import (
 //go:embed firstpage.html
 var firstPageText string
 
+//go:embed board.html
+var boardText string
+
 // unfit is said on the report's first page and in every data set card.
 const unfit = "All that these images show, any anatomy included, is invented. They are unfit for diagnosis, and for teaching people."
 
@@ -22,6 +26,15 @@ type firstPage struct {
 	*Report
 	Statement *privacy.Statement // nil in test mode
 	Settings  *privacy.Settings  // nil in test mode
+	Planned   bool               // the run has not begun
+}
+
+// BoardPage returns the first page as a file of its own, for a run that is only planned. The statement has what the
+// run will promise, and the report has its name, its date and what it will make.
+func (r *Report) BoardPage(planned *privacy.Statement) ([]byte, error) {
+	var b bytes.Buffer
+	err := pageTemplate.ExecuteTemplate(&b, "board", firstPage{Report: r, Statement: planned, Settings: planned.Settings, Planned: true})
+	return b.Bytes(), err
 }
 
 // First returns the first page.
@@ -51,7 +64,7 @@ func (p firstPage) ClassList() string {
 // One is what the guarantee protects, in a word.
 func (p firstPage) One() string {
 	switch {
-	case p.Statement.UnitDeclared == "person":
+	case p.Statement.ProtectsPersons():
 		return "person"
 	case p.Statement.Unit == "image":
 		return "image"
@@ -59,12 +72,14 @@ func (p firstPage) One() string {
 	return "group of images"
 }
 
-// Who says who is protected.
+// Who says who is protected. A plan has not seen the files, which may contradict its owner.
 func (p firstPage) Who() string {
-	switch p.One() {
-	case "person":
+	switch one := p.One(); {
+	case one == "person" && p.Planned:
+		return "The run is to protect each person, with all their images."
+	case one == "person":
 		return "Each person is protected, with all their images."
-	case "image":
+	case one == "image":
 		return "Each single image is protected, not each person."
 	}
 	return "Each group of images is protected as a whole."
@@ -73,22 +88,67 @@ func (p firstPage) Who() string {
 // Declared says what Who rests on.
 func (p firstPage) Declared() string {
 	s := p.Statement
-	text := "Somebody with several images is protected less."
+	declaration := "that nobody has more than one image"
+	rule := ""
 	if s.Unit != "image" {
-		text = "A group is " + shorten(cmp.Or(s.UnitRule, "what the owner has put together"), 130) + "."
+		declaration = "that all images of a person are in one group"
+		rule = "A group is " + shorten(cmp.Or(s.UnitRule, "what the owner has put together"), 130) + ". "
 	}
 	switch {
-	case s.UnitDeclared == "person" && s.Unit == "image":
-		return "This rests on the owner's declaration that nobody has more than one image."
+	case s.ProtectsPersons() && p.Planned:
+		return rule + "This rests on the owner's declaration " + declaration + ". The run will not start if it finds that the files contradict that."
+	case s.ProtectsPersons():
+		return rule + "This rests on the owner's declaration " + declaration + ". A search of the files, which can miss things, did not contradict that."
 	case s.UnitDeclared == "person":
-		return "This rests on the owner's declaration that all images of a person are in one group. " + text
-	case s.Unit != "image":
-		text += " Somebody with several groups is protected less."
+		return rule + "The owner declares " + declaration + ". The files are not held to that, so nothing is promised for whole persons."
 	}
+	text := rule + "Somebody with several " + p.units() + " is protected less."
 	if s.UnitDeclared == "" {
 		return text + " The owner has not declared whether there is such a person."
 	}
 	return text + " The owner chose this, or the images are not of people."
+}
+
+func (p firstPage) units() string {
+	if p.Statement.Unit == "image" {
+		return "images"
+	}
+	return "groups"
+}
+
+// Several gives the ε of people with several units; "" if the statement has none.
+func (p firstPage) Several() string {
+	if p.Statement.Several == nil {
+		return ""
+	}
+	return "A person with several " + p.units() + " has a larger ε: " + p.Statement.Several.Of(p.units()) + "."
+}
+
+// mistakes says what each check that a config can overrule looks for.
+var mistakes = map[string]string{
+	"blank":        "blank images",
+	"copies":       "copies of an image",
+	"delta":        "too large a δ",
+	"empty_class":  "an empty class",
+	"grouping":     "a faulty grouping",
+	"masks":        "misread masks",
+	"noise":        "too much noise to learn",
+	"nominal_size": "fewer images than declared",
+	"people":       "a person who counts several times",
+	"scouts":       "by-products of scans",
+	"unit_names":   "class names that name people",
+}
+
+// Unchecked lists what the checks that were not enforced look for.
+func (p firstPage) Unchecked() string {
+	if p.Statement.Checks == nil {
+		return ""
+	}
+	var all []string
+	for _, name := range p.Statement.Checks.NotEnforced {
+		all = append(all, cmp.Or(mistakes[name], name))
+	}
+	return strings.Join(all, "; ")
 }
 
 // FoundOf100 is the true positive rate at a false positive rate of 1 %, rounded up.
@@ -98,13 +158,16 @@ func (p firstPage) FoundOf100() int {
 
 // GoodFor says in a few paragraphs what was measured on real images.
 func (p firstPage) GoodFor() (paragraphs []string) {
+	if p.Planned {
+		return []string{"That is not known before the run. At best, the result serves for developing and trying out software."}
+	}
 	if p.Failure != nil {
 		return []string{"Nothing: " + p.Failure.Headline() + "."}
 	}
 	const tested = "was tested on real images that had been kept out of training."
-	learner := "A small program learned from the synthetic images alone, and "
+	learner := "A small program, the synthetic-trained classifier, learned from the synthetic images alone, and "
 	if p.Direct {
-		learner = "The classifier "
+		learner = "The direct classifier "
 	}
 	var found []string
 	for _, sentence := range []string{p.accuracy(), p.overlap(), p.labels()} {
@@ -145,16 +208,23 @@ func (p firstPage) accuracy() (text string) {
 	default:
 		return ""
 	}
+	text += verdict(p.subject(), s)
 	if own := s.Private; own != nil && own.Balanced() {
 		text += " The direct classifier in this folder, which learned from the real images, reached " + section.WithError(*own.ByClass.BalancedAccuracy, own.ByClass.Error, own.ByClass.Interval) + "."
-	}
-	if s.Inconclusive() {
-		return text + " That does not show that it has learned anything."
-	}
-	if s.Poor() {
-		return text + " That is poor."
+		text += verdict(directClassifier, own)
 	}
 	return text
+}
+
+// verdict is a further sentence on a score that is inconclusive or poor, and else "".
+func verdict(subject string, s *Score) string {
+	switch {
+	case s.Inconclusive():
+		return " The test does not show that " + subject + " has learned anything."
+	case s.Poor():
+		return " The accuracy of " + subject + " is poor."
+	}
+	return ""
 }
 
 // wilson is Wilson's score interval for a share of n exact trials.
@@ -175,7 +245,7 @@ func (p firstPage) overlap() string {
 	if s == nil || s.Dice == nil {
 		return ""
 	}
-	text := "The regions that it outlined overlap the true ones by " + withInterval(s.Dice.Value, s.Dice.Error) + ", where 1 is perfect."
+	text := "The regions that a program outlined after learning from the synthetic images overlap the true ones by " + withInterval(s.Dice.Value, s.Dice.Error) + ", where 1 is perfect."
 	if s.Fixed != nil {
 		text += fmt.Sprintf(" Always outlining the same region gives %.2f.", s.Fixed.Value)
 	}
@@ -196,7 +266,7 @@ func (p firstPage) labels() string {
 	if best == nil {
 		return ""
 	}
-	text := "On a scale from 0.5 for guessing to 1, it recognised one label with " + withInterval(best.Value, best.Error)
+	text := "On a scale from 0.5 for guessing to 1, one label was recognised with " + withInterval(best.Value, best.Error)
 	if best != worst {
 		text += " at best, and another with " + withInterval(worst.Value, worst.Error) + " at worst"
 	}

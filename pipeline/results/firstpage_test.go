@@ -23,10 +23,52 @@ func fullestReport(t *testing.T) (*Report, *privacy.Statement) {
 	r.Score.Private = new(*r.Score)
 	r.Segmentation.Fixed, r.Labels[3].AUC = r.Segmentation.Dice, &AUC{Value: 0.9, Error: 0.1}
 	s.Unit, s.UnitRule, s.RunID, s.EarlierAdapters = "group", long(999), strings.Repeat("0", 32), []string{"x"}
-	s.Membership, s.Checks = privacy.Membership{{FalsePositiveRate: 0.01, TruePositiveRate: 0.251}}, new(privacy.Checks)
+	s.Membership = privacy.Membership{{FalsePositiveRate: 0.01, TruePositiveRate: 0.251}}
 	s.Domain, s.Sites = new(privacy.Domain), &privacy.Sites{Names: hostile, Trusted: 2}
-	s.Settings = &privacy.Settings{About: long(500), ClassNames: []string{long(999), ""}}
+	s.Settings = &privacy.Settings{
+		About: long(500), Owner: long(100), Contact: long(100), Licence: long(200), Withdrawal: long(200), ClassNames: []string{long(999), ""},
+	}
+	s.Checks = privacy.NewChecks(nil)
+	s.Several = privacy.Several{{Units: 2, Epsilon: 19.91}, {Units: 5, Epsilon: 100}, {Units: 20, Epsilon: 1000}}
+	r.Date = "2026-03-01"
 	return r, s
+}
+
+func declarePersons(s *privacy.Statement) {
+	s.UnitDeclared = "person"
+	s.Checks = privacy.NewChecks(s.Checks.NotEnforced)
+}
+
+func betterDirectClassifier(r *Report) {
+	r.Score.Private.ByClass = new(*r.Score.ByClass)
+	r.Score.Private.ByClass.BalancedAccuracy = new(0.95)
+}
+
+func TestEveryCheckHasPlainWords(t *testing.T) {
+	for _, name := range privacy.NewChecks(nil).NotEnforced {
+		if mistakes[name] == "" {
+			t.Errorf("the check %s has none", name)
+		}
+	}
+}
+
+// A plan has read no file, so it cannot say yet that persons are protected.
+func TestThePlannedPagePromisesNoMoreThanItKnows(t *testing.T) {
+	r, s := fullestReport(t)
+	declarePersons(s)
+	s.Domain = nil
+	content, err := r.BoardPage(s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for text, want := range map[string]bool{
+		"is to protect each person": true, "2026-03-01": true, "has found no limit": true, "How to withdraw": true,
+		"Each person is protected": false, "did not contradict": false, "60.0 %": false,
+	} {
+		if strings.Contains(string(content), text) != want {
+			t.Errorf("%q: want %v in\n%s", text, want, content)
+		}
+	}
 }
 
 func TestTheFirstPageIsForAnEthicsBoard(t *testing.T) {
@@ -37,9 +79,15 @@ func TestTheFirstPageIsForAnEthicsBoard(t *testing.T) {
 		{func(*Report, *privacy.Statement) {}, "60.0 % (50 to 69 %) of them", "Each person is protected"},
 		{func(*Report, *privacy.Statement) {}, "at most 26 in 100", "<img"},
 		{func(*Report, *privacy.Statement) {}, "by 0.60 (0.34 to 0.86)", "has not said"},
-		{func(_ *Report, s *privacy.Statement) { s.Settings.About = "" }, "has not said here who made this", "says:"},
+		{func(_ *Report, s *privacy.Statement) { s.Settings.About = "" }, "has not said here what this is for", "images says:"},
 		{func(_ *Report, s *privacy.Statement) { s.Settings.About = "<i>x" }, "&lt;i&gt;x", "<i>"},
-		{func(_ *Report, s *privacy.Statement) { s.UnitDeclared = "person" }, "Each person is protected", "has not declared"},
+		{func(_ *Report, s *privacy.Statement) { declarePersons(s) }, "Each person is protected", "does not stop"},
+		{func(_ *Report, s *privacy.Statement) { s.UnitDeclared = "person" }, "nothing is promised for whole persons", "Each person"},
+		{func(*Report, *privacy.Statement) {}, "a person who counts several times", "passed"},
+		{func(_ *Report, s *privacy.Statement) { s.Unit = "image" }, "20.0 for 2 images, 100.0 for 5 images, 1000.0 for 20 images", "groups"},
+		{func(_ *Report, s *privacy.Statement) { s.Settings.Contact = "<a@b>" }, "&lt;a@b&gt;", "not stated"},
+		{func(_ *Report, s *privacy.Statement) { s.Settings.Withdrawal = "" }, "Ask the owner", "The owner says"},
+		{func(r *Report, _ *privacy.Statement) { betterDirectClassifier(r) }, "The accuracy of the synthetic-trained classifier is poor. The direct classifier", "direct classifier is poor"},
 		{func(_ *Report, s *privacy.Statement) { s.Unit = "image" }, "not each person", "A group is"},
 		{func(_ *Report, s *privacy.Statement) { s.Domain.Overdrawn = true }, "exceeded their limit", "has limited"},
 		{func(r *Report, _ *privacy.Statement) { r.Score, r.Segmentation, r.Labels = nil, nil, nil }, "That is not known", "For developing"},

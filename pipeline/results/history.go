@@ -21,6 +21,18 @@ type History struct {
 	Restores    int `json:"restores,omitempty"`
 }
 
+// WithoutStops returns a copy of the report that does not tell whether the run was ever stopped, as it must be for a
+// withdrawal. The times go too, since a stage that was killed has none. What the ledger has stays.
+func (r *Report) WithoutStops() *Report {
+	shared := *r
+	shared.Seconds = map[string]float64{}
+	shared.SamplesPerSec = 0
+	if h := r.History; h != nil {
+		shared.History = &History{ChargesLost: h.ChargesLost, Restores: h.Restores}
+	}
+	return &shared
+}
+
 // Survived lists the failures that the run went on after; "" if there were none.
 func (h *History) Survived() string {
 	var list []string

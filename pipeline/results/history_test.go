@@ -29,3 +29,29 @@ func TestSurvived(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestAStopLeavesNoTraceInAPrivateShare(t *testing.T) {
+	files := func(stop func(*Report)) string {
+		r, s := hostileReport(t, false)
+		r.History = new(History)
+		stop(r)
+		shared := r.WithoutStops()
+		page, err := shared.HTML(s, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		file, err := shared.JSON()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(page) + string(file)
+	}
+	killed := files(func(r *Report) {
+		r.History = &History{Resumed: 1, Elections: 1, WorkersLost: 1}
+		r.Seconds = nil
+		r.SamplesPerSec = 0
+	})
+	if killed != files(func(*Report) {}) || strings.Contains(killed, "No crash") {
+		t.Error(killed)
+	}
+}

@@ -49,7 +49,7 @@ var pageTemplate = template.Must(template.New(PageFile).Funcs(template.FuncMap{
 		}
 		return section.Percent(*share)
 	},
-}).Parse(pageText + firstPageText + storedText))
+}).Parse(pageText + firstPageText + boardText + storedText))
 
 // Power writes a small number, such as δ, with a power of ten.
 func Power(x float64) string {
@@ -153,11 +153,11 @@ func (p page) Usefulness() string {
 	case p.Segmentation != nil && p.Segmentation.Dice != nil:
 		return fmt.Sprintf("Dice %v on real images", p.Segmentation.Dice)
 	case s != nil && s.Balanced():
-		return "a classifier reaches " + section.WithError(*s.ByClass.BalancedAccuracy, s.ByClass.Error, s.ByClass.Interval) + " balanced accuracy on real images"
+		return p.subject() + " reaches " + section.WithError(*s.ByClass.BalancedAccuracy, s.ByClass.Error, s.ByClass.Interval) + " balanced accuracy on real images"
 	case s != nil && s.Accuracy != nil:
-		return "a classifier reaches " + section.WithError(*s.Accuracy, s.Error, s.Interval) + " accuracy on real images"
+		return p.subject() + " reaches " + section.WithError(*s.Accuracy, s.Error, s.Interval) + " accuracy on real images"
 	case p.ClassifierAccuracy != nil:
-		return "a classifier reaches " + section.Percent(*p.ClassifierAccuracy) + " accuracy on real images"
+		return p.subject() + " reaches " + section.Percent(*p.ClassifierAccuracy) + " accuracy on real images"
 	case p.Labels.Measured():
 		return p.Labels.Headline()
 	}

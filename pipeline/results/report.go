@@ -22,6 +22,8 @@ import (
 type Report struct {
 	Name     string `json:"name"`
 	TestMode bool   `json:"test_mode"`
+	// Date is the day on which the run began, as 2006-01-02. It is absent in test mode, and may be in a stored report.
+	Date string `json:"date,omitempty"`
 
 	// EpsilonSpent is null in test mode, where nothing is private (ε = ∞).
 	EpsilonSpent  *float64 `json:"epsilon_spent"`

@@ -64,10 +64,12 @@ func (g *Grid) budget(ctx context.Context, site Site, cells []*Cell, undecided [
 	return b, g.advise(b, runs)
 }
 
-// reserved reports a cell that was begun and admitted: its cost is in the domain's already.
+// reserved reports a cell that was begun and admitted: its cost is in the domain's already. If it was closed, it costs no more.
 func reserved(view ledger.View, c *Cell) bool {
 	hash := c.Spec.Hash()
-	return disk.Exists(c.Folder) && slices.ContainsFunc(view.Runs, func(r ledger.RunView) bool { return r.Admit.Spec.String() == hash && !r.Closed })
+	return disk.Exists(c.Folder) && slices.ContainsFunc(view.Runs, func(r ledger.RunView) bool {
+		return r.Admit.Spec.String() == hash && (!r.Closed || c.begun())
+	})
 }
 
 // holdAgainst fills b in for a domain that is registered.

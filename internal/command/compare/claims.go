@@ -83,12 +83,12 @@ func gainsMost(method string, gains []contrast) Claim {
 	return c
 }
 
-// against is one method less another, wherever both have two seeds.
+// against is one method less another, wherever both have two seeds and none ended short.
 func against(rows []Row, method, other string) (all []contrast) {
 	for i := range rows {
 		r := &rows[i]
 		j := slices.IndexFunc(rows, func(o Row) bool { return o.Setting == Setting{other, r.Epsilon, r.Share} })
-		if r.Method == method && j >= 0 && r.Deviation != nil && rows[j].Deviation != nil {
+		if r.Method == method && j >= 0 && r.Deviation != nil && rows[j].Deviation != nil && !r.short() && !rows[j].short() {
 			all = append(all, contrast{r.Setting, []*Row{r}, []*Row{&rows[j]}})
 		}
 	}

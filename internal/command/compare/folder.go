@@ -3,6 +3,7 @@ package compare
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
@@ -61,8 +62,8 @@ type images struct {
 }
 
 // sameImages holds the site's images against those of the cells that are there. Were they part of
-// a cell's hash, one image more would spend the whole ε again without a word.
-func (g *Grid) sameImages(site Site) error {
+// a cell's hash, one image more would spend the whole ε again without a word. People who have withdrawn may be missing.
+func (g *Grid) sameImages(ctx context.Context, site Site) error {
 	path := filepath.Join(g.out, imagesFile)
 	cells, err := os.ReadDir(filepath.Join(g.out, cellsFolder))
 	if err != nil {
@@ -85,10 +86,32 @@ func (g *Grid) sameImages(site Site) error {
 		return fmt.Errorf("%s, which says what images the cells are of, is missing or damaged: bring it back, or choose another folder with --out: %w", path, err)
 	}
 	now, err := site.Fingerprint(then.Key)
-	if err == nil && !bytes.Equal(now, then.Fingerprint) {
-		err = fmt.Errorf("the cells in %s are of other images, or were run elsewhere (on this machine or on a cluster): restore that, or choose another folder with --out", g.out)
+	if err != nil || bytes.Equal(now, then.Fingerprint) {
+		return err
 	}
-	return err
+	same, err := g.sameButForWithdrawals(ctx, site)
+	if err != nil || same {
+		return err
+	}
+	return fmt.Errorf("the cells in %s are of other images, or were run elsewhere (on this machine or on a cluster): restore that, or choose another folder with --out", g.out)
+}
+
+// sameButForWithdrawals holds the site's private images against those of a cell that has begun.
+func (g *Grid) sameButForWithdrawals(ctx context.Context, site Site) (bool, error) {
+	checker, can := site.(Preflighter)
+	if !can || g.spec.Data.Public {
+		return false, nil
+	}
+	for _, p := range g.points {
+		cells, _, err := g.cells(p)
+		if err != nil {
+			return false, err
+		}
+		if i := slices.IndexFunc(cells, (*Cell).begun); i >= 0 {
+			return checker.SameImages(ctx, cells[i])
+		}
+	}
+	return false, nil
 }
 
 // unfinished reports a run folder of this machine whose last stage is not marked. What is fetched
@@ -100,7 +123,10 @@ func unfinished(cell string) bool {
 // writeLedger keeps the export where 'dploda ledger verify' looks for it.
 func (g *Grid) writeLedger(events [][]byte) error {
 	path := filepath.Join(g.out, privateFolder, privacy.LedgerFile)
-	return rundir.Explain(path, cmp.Or(disk.MakePrivate(filepath.Dir(path)), disk.Replace(path, ledger.Export(events), 0o600)))
+	if err := disk.MakePrivate(filepath.Dir(path)); err != nil {
+		return rundir.Explain(path, err)
+	}
+	return rundir.Explain(path, disk.Replace(path, ledger.Export(events), 0o600))
 }
 
 // writeShare makes these the files of share/, all of one time: plots and statement of an earlier grid go.

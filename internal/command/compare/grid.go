@@ -38,6 +38,8 @@ type Grid struct {
 	out    string
 	points []*point
 	failed map[string]bool // folders of cells whose runs failed in this process
+	// closedAtOnce is by the hashes of configs; see findAbandoned.
+	closedAtOnce map[string]bool
 }
 
 // Options are what a grid takes besides its config.
@@ -151,15 +153,15 @@ func (g *Grid) quote(ctx context.Context, p *point, to *quoted, scored bool) (er
 	return nil
 }
 
-func (g *Grid) cell(p *point, of *quoted, seed int, factor float64) *Cell {
+func (g *Grid) cell(p *point, of *quoted, seed uint64, factor float64) *Cell {
 	if g.spec.Sweep != nil { // whose names have no values, so that a cell stays the same when a key is added
 		spec := *of.spec
-		spec.Seed = uint64(seed)
+		spec.Seed = seed
 		c := g.cellOf(&spec, of)
 		c.Label = fmt.Sprintf("%s, ε %g, data_share %g, seed %d", p.Method, p.Epsilon, p.Share, seed)
 		return c
 	}
-	spec := varied(*of.spec, p.Setting, seed, factor)
+	spec := varied(*of.spec, p.Setting, int(seed), factor)
 	if earlier := stored.EarlierCell(spec); earlier != nil { // a stored cell must not spend its ε again
 		if c := g.cellOf(earlier, of); disk.Exists(c.Folder) {
 			return c
@@ -197,6 +199,9 @@ func (g *Grid) finals(p *point) (cells []*Cell, err error) {
 	trials, factors := g.trials(p)
 	chosen, best := 1.0, -1.0
 	for i, c := range trials {
+		if g.abandoned(c) {
+			continue
+		}
 		report, err := c.report()
 		if report == nil {
 			return nil, err
@@ -205,7 +210,7 @@ func (g *Grid) finals(p *point) (cells []*Cell, err error) {
 			chosen, best = factors[i], *s.Accuracy
 		}
 	}
-	for seed := 1; seed <= g.spec.Seeds; seed++ {
+	for _, seed := range g.spec.SeedValues() {
 		cells = append(cells, g.cell(p, &p.final, seed, chosen))
 	}
 	return cells, nil

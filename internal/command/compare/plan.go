@@ -46,6 +46,9 @@ func (p *point) rule() Rule {
 
 // Plan says what the cells that are not done will cost. It opens no private file.
 func (g *Grid) Plan(ctx context.Context, site Site) (*Plan, error) {
+	if err := g.findAbandoned(ctx, site); err != nil {
+		return nil, err
+	}
 	cells, undecided, err := g.pending()
 	if err != nil {
 		return nil, err

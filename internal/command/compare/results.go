@@ -76,16 +76,19 @@ type Outcome struct {
 	Classifiers  map[string]float64 `json:"classifiers,omitempty"`
 	EpsilonSpent *float64           `json:"epsilon_spent,omitempty"`
 	Problem      string             `json:"problem,omitempty"`
-	Seconds      float64            `json:"seconds,omitempty"` // of its stages, for public images
-	Device       string             `json:"device,omitempty"`
-	Version      string             `json:"version,omitempty"`
+	// EndedShort lists the phases that took fewer steps than the setting names. Problem says so too.
+	EndedShort []results.ShortPhase `json:"ended_short,omitempty"`
+	Seconds    float64              `json:"seconds,omitempty"` // of its stages, for public images
+	Device     string               `json:"device,omitempty"`
+	Version    string               `json:"version,omitempty"`
 }
 
 // The problems of cells without a report. Why a run failed may name folders, and is said at the
 // terminal.
 const (
-	runFailed = "its run failed"
-	notRun    = "not run yet"
+	runFailed    = "its run failed"
+	notRun       = "not run yet"
+	closedAtOnce = "its run was closed before its first step"
 )
 
 // results takes what it says of the budget from the statement, which is nil for public images.
@@ -129,7 +132,7 @@ func (g *Grid) row(p *point) (Row, error) {
 		if err != nil {
 			return row, err
 		}
-		if o.Seed == 0 {
+		if c.of == &p.trial {
 			row.Trials = append(row.Trials, o)
 		} else {
 			row.Seeds, row.LearningRate = append(row.Seeds, o), o.LearningRate
@@ -181,6 +184,9 @@ func (g *Grid) outcome(c *Cell) (Outcome, error) {
 	switch {
 	case report != nil:
 		o.read(report, g.spec.Data.Public)
+		o.markShort(report)
+	case g.abandoned(c):
+		o.Problem = closedAtOnce
 	case g.failed[c.Folder]:
 		o.Problem = runFailed
 	default:
@@ -218,6 +224,27 @@ func (o *Outcome) read(r *results.Report, public bool) {
 		mean := stat.Mean(all, nil)
 		o.Accuracy = &mean
 	}
+}
+
+// markShort says that a cell is not what its setting names.
+func (o *Outcome) markShort(r *results.Report) {
+	o.EndedShort = r.EndedShort
+	var problems []string
+	for _, p := range r.EndedShort {
+		problems = append(problems, fmt.Sprintf("phase %s ended short, after %d of %d steps", p.Phase, p.Steps, p.Planned))
+	}
+	if r.PlannedImages > 0 {
+		problems = append(problems, fmt.Sprintf("the sampling ended early, after %d of %d images", r.SyntheticImages, r.PlannedImages))
+	}
+	if o.Problem != "" {
+		problems = append(problems, o.Problem)
+	}
+	o.Problem = strings.Join(problems, ", and ")
+}
+
+// short reports whether a seed that counts toward the mean ended short.
+func (r *Row) short() bool {
+	return slices.ContainsFunc(r.Seeds, func(o Outcome) bool { return o.Accuracy != nil && o.EndedShort != nil })
 }
 
 // protocol is what a figure says nothing without.

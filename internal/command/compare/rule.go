@@ -52,7 +52,7 @@ func (g *Grid) begunFixed(s Setting) bool {
 	for first, scored := range []bool{true, !g.spec.Data.Public} { // the first cell is a trial, or has the first seed
 		r, err := g.written(p, scored)
 		for _, factor := range append([]float64{1}, g.spec.Tune...) {
-			if err == nil && disk.Exists(g.cell(p, &quoted{spec: r, base: runplan.BaseDigest(g.base)}, first, factor).Folder) {
+			if err == nil && disk.Exists(g.cell(p, &quoted{spec: r, base: runplan.BaseDigest(g.base)}, uint64(first), factor).Folder) {
 				return true
 			}
 		}

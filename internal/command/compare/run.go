@@ -15,7 +15,7 @@ import (
 // share/. It spends nothing unless the data domain has room for all of them; told gets the plan
 // before that. Where ctx ends, the results so far come with its error.
 //
-// On private images share/ is written only once every cell is done, and a failure ends the
+// On private images share/ is written only once every cell is done or closed, and a failure ends the
 // comparison: which cell failed may be an exact function of the images.
 func (g *Grid) Run(ctx context.Context, site Site, obs watch.Observer, told func(*Plan)) (*Results, error) {
 	lock, err := g.open()
@@ -31,7 +31,10 @@ func (g *Grid) Run(ctx context.Context, site Site, obs watch.Observer, told func
 	if b := plan.Budget; b != nil && b.Refusal != "" {
 		return nil, fmt.Errorf("nothing was run: %s", b.Refusal)
 	}
-	if err := cmp.Or(g.sameImages(site), g.keepTuned()); err != nil {
+	if err := g.sameImages(ctx, site); err != nil {
+		return nil, err
+	}
+	if err := g.keepTuned(); err != nil {
 		return nil, err
 	}
 	if !g.spec.Data.Public {
@@ -86,7 +89,10 @@ func (g *Grid) preflight(ctx context.Context, site Site, obs watch.Observer) err
 		return err
 	}
 	for _, p := range g.points {
-		for seed := 1; seed <= g.spec.Seeds && slices.Contains(undecided, &p.final); seed++ {
+		if !slices.Contains(undecided, &p.final) {
+			continue
+		}
+		for _, seed := range g.spec.SeedValues() {
 			cells = append(cells, g.cell(p, &p.final, seed, 1))
 		}
 	}
@@ -108,7 +114,10 @@ func (g *Grid) preflight(ctx context.Context, site Site, obs watch.Observer) err
 			obs.Stage("check the images for every cell")
 		}
 		checked[v] = true
-		if err := cmp.Or(ctx.Err(), checker.Preflight(ctx, c)); err != nil {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := checker.Preflight(ctx, c); err != nil {
 			return fmt.Errorf("cell %s: %w", c.Label, err)
 		}
 	}
@@ -124,7 +133,10 @@ func (g *Grid) carryOut(ctx context.Context, site Site, obs watch.Observer, left
 			return err
 		}
 		for i, c := range cells {
-			if err := cmp.Or(ctx.Err(), site.Queue(ctx, cells[i:])); err != nil {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			if err := site.Queue(ctx, cells[i:]); err != nil {
 				return err
 			}
 			begun++
@@ -148,6 +160,13 @@ func (g *Grid) finish(ctx context.Context, site Site, obs watch.Observer, c *Cel
 	}
 	if !errors.As(err, new(Failed)) {
 		return err
+	}
+	if err := g.findAbandoned(ctx, site); err != nil {
+		return err
+	}
+	if g.abandoned(c) {
+		obs.Note(c.Label + ": " + closedAtOnce)
+		return nil
 	}
 	if !g.spec.Data.Public {
 		return fmt.Errorf("cell %s failed, so no share/ is written; the same command goes on with it, within the ε that it has reserved: %w", c.Label, err)
@@ -173,7 +192,7 @@ func (g *Grid) pending() (cells []*Cell, undecided []*quoted, err error) {
 				return nil, nil, err
 			}
 			// Two factors may round to one rate.
-			if report == nil && !slices.ContainsFunc(cells, func(o *Cell) bool { return o.Folder == c.Folder }) {
+			if report == nil && !g.abandoned(c) && !slices.ContainsFunc(cells, func(o *Cell) bool { return o.Folder == c.Folder }) {
 				cells = append(cells, c)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -35,7 +36,7 @@ func tuned(t *testing.T, text string) *config.RunSpec {
 func swept(t *testing.T, text string, seeds int, axes ...string) (*config.CompareSpec, error) {
 	path := filepath.Join(t.TempDir(), "run.yaml")
 	must(t, os.WriteFile(path, []byte(text), 0o644))
-	return config.LoadSweep(path, axes, seeds)
+	return config.LoadSweep(path, axes, strconv.Itoa(seeds))
 }
 
 func TestASweep(t *testing.T) {
@@ -140,5 +141,40 @@ func TestAMethodHasTheSettingsOfInit(t *testing.T) {
 	r, err = g.settled(&point{Setting: Setting{"full", 1, 1}}, false)
 	if must(t, err); r.Finetune.Steps != 7 || r.Adapter.ClassMultiplier != 40 || r.Sample.Steps != 5 || r.Sample.Sampler != "dpm++" {
 		t.Errorf("with keys of the file:\n%s", r.Resolved())
+	}
+}
+
+func TestASweepTakesAListOfSeeds(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "run.yaml")
+	must(t, os.WriteFile(path, []byte(tunedRun), 0o644))
+	for text, want := range map[string]string{"2": "[1 2]", "42,43,44": "[42 43 44]", "[42]": "[42]", "0": "", "[]": "", "1,1": "", "1,-2": "", "1.5": ""} {
+		spec, err := config.LoadSweep(path, nil, text)
+		if (err != nil) != (want == "") || err == nil && fmt.Sprint(spec.SeedValues()) != want {
+			t.Errorf("--seeds %s: %v", text, err)
+		}
+	}
+	spec, err := config.LoadSweep(path, nil, "[0, 42]")
+	must(t, err)
+	r, err := (&bench{accuracy: bySeed}).run(t, grid(t, spec))
+	must(t, err)
+	if seeds := r.Rows[0].Seeds; len(seeds) != 2 || seeds[0].Seed != 0 || seeds[1].Seed != 42 {
+		t.Errorf("%+v", r.Rows[0])
+	}
+}
+
+func TestALearningRateCanBeSetAlone(t *testing.T) {
+	t.Parallel()
+	fixed := strings.Replace(tunedRun, "defaults: tuned\n", "", 1)
+	for text, want := range map[string]float64{
+		tunedRun + "finetune: {learning_rate: 1e-4}":                         1e-5,
+		tunedRun + "finetune: {learning_rate: 0.02}":                         0.002,
+		tunedRun + "finetune: {learning_rate: 1e-4, final_learning_rate: 0}": 0,
+		fixed + "finetune: {learning_rate: 1e-3}":                            1e-4,
+		fixed + "finetune: {learning_rate: 0.01}":                            0.003,
+	} {
+		if got := tuned(t, text).Finetune.FinalLearningRate; got != want {
+			t.Errorf("the final rate is %v, not %v, of%s", got, want, text)
+		}
 	}
 }

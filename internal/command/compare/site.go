@@ -31,6 +31,8 @@ type Site interface {
 type Preflighter interface {
 	// Preflight returns the refusal that a cell's run would give because of the images. It charges nothing.
 	Preflight(context.Context, *Cell) error
+	// SameImages reports whether the images are those with which a cell began, but for people who have withdrawn.
+	SameImages(context.Context, *Cell) (bool, error)
 }
 
 // Failed says that a cell's run has failed. On public images the others go on.
@@ -48,6 +50,8 @@ type Machine struct {
 	// Options are each run's, but for its folder and its base.
 	Options runner.RunOptions
 }
+
+var _ Preflighter = Machine{}
 
 // Ledger implements Site.
 func (m Machine) Ledger(context.Context) ([][]byte, error) {
@@ -86,6 +90,11 @@ func (Machine) Queue(context.Context, []*Cell) error { return nil }
 // Preflight implements Preflighter.
 func (m Machine) Preflight(ctx context.Context, c *Cell) error {
 	return runner.Preflight(ctx, c.Spec, m.options(c))
+}
+
+// SameImages implements Preflighter.
+func (m Machine) SameImages(ctx context.Context, c *Cell) (bool, error) {
+	return runner.SameImages(ctx, c.Spec, m.options(c))
 }
 
 func (m Machine) options(c *Cell) runner.RunOptions {

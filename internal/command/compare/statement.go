@@ -3,6 +3,7 @@ package compare
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -56,7 +57,7 @@ func checkCharged(view ledger.View, cells []charged) error {
 	for _, c := range cells {
 		id, err := ledger.ParseRunID(c.RunID)
 		run, known := view.Run(id)
-		if err != nil || !known || !run.Complete() || run.Admit.Spec.String() != c.Spec.Hash() {
+		if err != nil || !known || !run.Ended() || run.Admit.Spec.String() != c.Spec.Hash() {
 			return fmt.Errorf("cell %s was not charged to this ledger: name the one that it ran with (--state or --cluster), or choose another folder with --out", filepath.Base(c.Folder))
 		}
 	}
@@ -79,6 +80,9 @@ func (g *Grid) statement(ctx context.Context, site Site) (*privacy.Comparison, [
 	}
 	if err != nil {
 		return nil, nil, err
+	}
+	if len(done) == 0 {
+		return nil, nil, errors.New("every cell was closed before its first step, so there is nothing to compare")
 	}
 	var cells []privacy.ComparisonCell
 	var earlier []string

@@ -123,6 +123,8 @@ func TestTheStatementSaysWhatTheLedgerHolds(t *testing.T) {
 // refusing is a bench that refuses the images for one seed.
 type refusing struct{ *bench }
 
+func (refusing) SameImages(context.Context, *Cell) (bool, error) { return false, nil }
+
 func (refusing) Preflight(_ context.Context, c *Cell) error {
 	if c.Spec.Seed == 2 {
 		return errors.New("too many images")

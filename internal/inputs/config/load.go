@@ -155,6 +155,9 @@ func parse[T any, S spec[T]](name string, content []byte, env Lookup, s S, set .
 	if run, ok := any(s).(interface{ keepFile(*document) }); ok {
 		run.keepFile(doc)
 	}
+	if run, ok := any(s).(*RunSpec); ok {
+		run.lowerFinalRate(doc)
+	}
 	if err := s.Validate(); err != nil {
 		return nil, doc.locate(err, overrides)
 	}

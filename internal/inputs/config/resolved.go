@@ -69,13 +69,14 @@ func onlyKeys(text yaml.MapSlice, keys []string) yaml.MapSlice {
 func (p *PretrainSpec) Resolved() []byte { return marshal(p.text(samePretrain)) }
 
 // Hash identifies what the run computes, in every version of dploda. It leaves out the keys that may change when the
-// run is resumed: about, workers, checkpoint_every, data.skip_checks and all paths. A resumed run
+// run is resumed: the owner's notice, workers, checkpoint_every, data.skip_checks and all paths. A resumed run
 // checks separately that the contents of those files are unchanged.
 func (r *RunSpec) Hash() string {
 	return hash(r.text(func(r RunSpec) RunSpec {
 		r.Workers, r.CheckpointEvery, r.Data.SkipChecks = Workers{}, 0, nil
 		r.Base, r.Data.Folder, r.Data.Units, r.Data.Manifest, r.Evaluate.Features = "", "", "", "", ""
-		r.Data.Cohort, r.About = "", ""
+		r.Data.Cohort = ""
+		r.clearNotice()
 		r.NameEncoder(elsewhere)
 		r.Sites = r.Sites.hashed()
 		return r

@@ -7,9 +7,17 @@ import "slices"
 type RunSpec struct {
 	// Name identifies the run in reports and job lists.
 	Name string `yaml:"name"`
-	// About says what the images are, who made them and why, in at most 500 characters. The first page of the report
-	// quotes it, without noise.
+	// About says what the images are and what the run is for, in at most 500 characters. The page for an ethics board
+	// quotes it and the next four keys, without noise.
 	About string `yaml:"about,omitempty"`
+	// Owner names the organisation that answers for the real images, in at most 100 characters.
+	Owner string `yaml:"owner,omitempty"`
+	// Contact says how to reach the owner, in at most 100 characters.
+	Contact string `yaml:"contact,omitempty"`
+	// Licence names the terms on which the real images are used and the results are handed out, in at most 200 characters.
+	Licence string `yaml:"licence,omitempty"`
+	// Withdrawal says how a person can withdraw their images, in at most 200 characters.
+	Withdrawal string `yaml:"withdrawal,omitempty"`
 	// Seed seeds the synthetic images and the classifier's training. It never affects the privacy noise or the Poisson
 	// samples.
 	Seed uint64 `yaml:"seed"`
@@ -113,7 +121,8 @@ type Finetune struct {
 	Optimizer string `yaml:"optimizer"`
 	// LearningRate is the learning rate of the first step.
 	LearningRate float64 `yaml:"learning_rate"`
-	// FinalLearningRate is the learning rate of the last step. The rate falls to it linearly.
+	// FinalLearningRate is the learning rate of the last step. The rate falls to it linearly. If you set only
+	// finetune.learning_rate, this is a tenth of that, with tuned defaults or if the fixed default would be higher.
 	FinalLearningRate float64 `yaml:"final_learning_rate"`
 	// Beta1 is the decay of Adam's first moment.
 	Beta1 float64 `yaml:"beta1"`
@@ -247,6 +256,9 @@ func (r *RunSpec) fill() {
 	r.Data.fill()
 	words(&r.Defaults, &r.Privacy.Adjacency, &r.Adapter.Kind, &r.Adapter.Nonlinearity, &r.Finetune.Optimizer, &r.Sample.Sampler, &r.Evaluate.Choose)
 	r.Superseded.fill()
+	if r.Guide != nil && r.Guide.Encoder == "none" { // as the flag of init and a comparison's file have it
+		r.Guide.Encoder = ""
+	}
 	if r.Direct != nil {
 		words(&r.Direct.Kind)
 		if r.NeedsTuning() { // the tuned values are a generator's
@@ -274,8 +286,7 @@ func (r *RunSpec) fill() {
 func (r *RunSpec) Validate() error {
 	var c checker
 	c.name("name", r.Name)
-	const maxAbout = 500 // so that the report's first page fits one sheet
-	c.require("about", len([]rune(r.About)) <= maxAbout, "has %d characters; the report's first page has room for %d", len([]rune(r.About)), maxAbout)
+	r.checkNotice(&c)
 	c.require("defaults", r.Defaults == "" || r.NeedsTuning(), "must be tuned or left out, not %q", r.Defaults)
 	r.Data.check(&c)
 	if !r.NeedsTuning() {

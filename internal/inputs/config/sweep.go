@@ -17,6 +17,7 @@ type Sweep struct {
 	Keys   []string     // those with several values
 	Points [][]Override // all combinations of the values; the last key changes fastest
 
+	seeds   []uint64
 	path    string
 	content []byte
 }
@@ -24,8 +25,10 @@ type Sweep struct {
 // sweepFlag is the Source of a swept value.
 const sweepFlag = "--sweep"
 
-// LoadSweep reads a run's file as a comparison. Each axis is KEY=VALUE,VALUE, with values in YAML.
-func LoadSweep(path string, axes []string, seeds int) (_ *CompareSpec, err error) {
+// LoadSweep reads a run's file as a comparison. Each axis is KEY=VALUE,VALUE, with values in YAML. seedsText is the
+// number of seeds, or their list.
+func LoadSweep(path string, axes []string, seedsText string) (*CompareSpec, error) {
+	var err error
 	s := &Sweep{path: path, Points: [][]Override{nil}}
 	if s.content, err = read(path); err != nil {
 		return nil, err
@@ -37,9 +40,10 @@ func LoadSweep(path string, axes []string, seeds int) (_ *CompareSpec, err error
 	if r.Sites != nil {
 		return nil, fmt.Errorf("%s is a joint run, which cannot be swept: the sites agree on one config", path)
 	}
-	if seeds < 1 || seeds > 100 {
-		return nil, fmt.Errorf("--seeds must lie from 1 to 100, not %d", seeds)
+	if s.seeds, err = parseSeeds(seedsText); err != nil {
+		return nil, err
 	}
+	seeds := len(s.seeds)
 	for _, axis := range axes {
 		key, values, err := parseAxis(axis, r.Data.Public)
 		switch {
@@ -79,7 +83,7 @@ func parseAxis(axis string, public bool) (key string, values []string, _ error) 
 	case !known:
 		return "", nil, fmt.Errorf("a run has no key %q: write it with its section, as in adapter.rank=2,4", key)
 	case key == "seed":
-		return "", nil, fmt.Errorf("give their number with --seeds")
+		return "", nil, fmt.Errorf("give their number or their list with --seeds")
 	case key == "name", key == "privacy.domain", key == "privacy.adjacency" && !public, section == "sites",
 		section == "data" && !strings.HasPrefix(key, "data.transform."):
 		return "", nil, fmt.Errorf("the runs of a sweep share their name, their images and their data domain")

@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -95,6 +96,18 @@ func (r *RunSpec) keepFile(file *document) {
 		r.file = file
 	}
 }
+
+// lowerFinalRate lets a learning rate fall to a tenth, if it is below the fixed default of the final rate and the file
+// names no other.
+func (r *RunSpec) lowerFinalRate(file *document) {
+	f := &r.Finetune
+	if !r.NeedsTuning() && f.LearningRate < f.FinalLearningRate && !file.decides("finetune.final_learning_rate", r.Overrides) {
+		f.FinalLearningRate = TenthOf(f.LearningRate)
+	}
+}
+
+// TenthOf returns the rate to which a learning rate usually falls, without a rounding error in its last digits.
+func TenthOf(rate float64) float64 { return math.Round(rate*1e6) / 1e7 }
 
 // checkTuningInputs checks the keys outside data and privacy on which the tuned values depend.
 func (r *RunSpec) checkTuningInputs(c *checker) {

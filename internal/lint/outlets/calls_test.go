@@ -244,6 +244,7 @@ var allowedCalls = map[string]string{
 	`cmd/dploda: observer.Note(strings.TrimSpace(p.Cost()))`:                                                                                                           "of the config, the ledger and rates on random images",
 	`cmd/dploda: observer.Stage("calibrate the settings")`:                                                                                                             noImages,
 	`internal/command/compare: obs.Note(fmt.Sprintf("%s failed: %v", c.Label, err))`:                                                                                   freeText,
+	`internal/command/compare: obs.Note(c.Label + ": " + closedAtOnce)`:                                                                                                "the owner's decision, which the ledger has",
 	`internal/command/compare: obs.Note(fmt.Sprintf("cell %d of %d: %s", begun, left, c.Label))`:                                                                       setting,
 	`cmd/dploda: observer.Stage("read the images")`:                                                                                                                    noImages,
 	`internal/run/evaluate/retrain: obs.Stage("train a classifier on the synthetic images")`:                                                                           noImages,

@@ -525,6 +525,7 @@ var fields = map[string]map[string]string{
 		"Superseded":                       "a results.Superseded",
 		"Name string":                      setting,
 		"TestMode bool":                    setting,
+		"Date string":                      "the day on which the owner began the run, which tells no duration",
 		"EpsilonSpent *float64":            "a function of the ledger's charges",
 		"EpsilonBudget float64":            setting,
 		"Delta float64":                    setting,

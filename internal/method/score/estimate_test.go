@@ -36,14 +36,14 @@ func TestAConstantAnswerIsNotPraised(t *testing.T) {
 		for range 200 {
 			s := released(random, sigma, counts{2970, 0}, counts{0, 30})
 			summary := (&results.Report{Score: s}).Summary("run")
-			if s.Advice() == "" || !strings.Contains(summary, `"a", the most common class in the test, gets`) || *s.ByClass.MajorityAccuracy < 0.9 || s.Wrong < 0 || s.ByClass.Classes[1].Units < 0 {
+			if s.Advice("it") == "" || !strings.Contains(summary, `"a", the most common class in the test, gets`) || *s.ByClass.MajorityAccuracy < 0.9 || s.Wrong < 0 || s.ByClass.Classes[1].Units < 0 {
 				t.Fatalf("at noise %g:\n%s", sigma, summary)
 			}
 		}
 	}
 	s := released(random, 1e-3, counts{2700, 300}, counts{24, 6}, counts{})
-	if want := "balanced accuracy 85.0 % ± 0.0 from noisy counts, over only 2 of 3 classes; chance level is 50 %"; s.Sentence() != want || s.Advice() != "" {
-		t.Errorf("a good classifier gets %q and %q", s.Sentence(), s.Advice())
+	if want := "balanced accuracy 85.0 % ± 0.0 from noisy counts, over only 2 of 3 classes; chance level is 50 %"; s.Sentence() != want || s.Advice("it") != "" {
+		t.Errorf("a good classifier gets %q and %q", s.Sentence(), s.Advice("it"))
 	}
 }
 

@@ -195,16 +195,16 @@ const (
 		"(docs/planning.md)."
 )
 
-// Advice says what to do about a score that is inconclusive or poor, and is "" otherwise. A results.Report gives advice
-// that also considers the classifier.
-func (s *Score) Advice() string {
+// Advice says what to do about a score that is inconclusive or poor, and is "" otherwise. subject names the classifier.
+// A results.Report gives advice that also considers its training.
+func (s *Score) Advice(subject string) string {
 	switch {
 	case s.Inconclusive():
-		return "This does not show that the run learned anything: only the largest class has enough held-out units to be measured. " + OwnerCanMeasure
+		return "The score does not show that " + subject + " learned anything: only the largest class has enough held-out units to be measured. " + OwnerCanMeasure
 	case s.Poor():
-		return "That is poor. " + AnotherRun
+		return "The accuracy of " + subject + " is poor. " + AnotherRun
 	case s.Balanced() && *s.ByClass.BalancedAccuracy-2*s.ByClass.Error < s.ByClass.halfway():
-		return "The noise is too large to rule out a poor result. " + OwnerCanMeasure
+		return "The noise is too large to rule out a poor result of " + subject + ". " + OwnerCanMeasure
 	}
 	return ""
 }

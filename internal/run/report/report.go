@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/account"
@@ -151,15 +152,14 @@ func (r *Run) WriteStatement(g *sampler.Generator, retaken []string) (*privacy.S
 	if a := r.Base.Autoencoder; a != nil {
 		s.Base.Autoencoder = &privacy.StatementAutoencoder{SHA256: a.Hash, PublicData: a.TrainedOn()}
 	}
-	s.Settings = r.declaredPublic()
-	s.Checks = r.checks()
+	if err := r.declare(s); err != nil {
+		return nil, err
+	}
 	s.AssumeOfEarlier(r.Unrecorded)
 	s.FileList = privacy.NewFileList(r.Recorded)
 	if r.Spec.Sites == nil {
 		s.DeclaredSize = r.Spec.Data.NominalSize
 	}
-	s.UnitRule, s.UnitDeclared = r.Spec.Data.UnitRule(), r.Spec.Data.Protects
-	s.EarlierAdapters = r.Base.Traits.PrivateRuns()
 	if g != nil {
 		s.Settings.Prompts = g.Adapter.Spec.Prompts
 		s.Describe("", privacy.BaseUnseen(s.EarlierAdapters))
@@ -194,47 +194,22 @@ func (r *Run) WriteStatement(g *sampler.Generator, retaken []string) (*privacy.S
 	return s, r.Folder.WriteFile(filepath.Join("share", "PRIVACY.md"), content)
 }
 
-// checks returns nil if none was enforced, or the run did not record which.
-func (r *Run) checks() *privacy.Checks {
-	if r.Identity.Checks == nil || r.Spec.Data.Drawn() {
-		return nil
-	}
-	c := privacy.NewChecks(r.Identity.Checks)
-	c.TestImages = r.Identity.TestChecked
-	if r.Spec.Data.UnitSources() > 0 && !r.Identity.PersonsChecked {
-		c.OwnersUnits()
-	}
-	return c
-}
-
-func (r *Run) declaredPublic() *privacy.Settings {
-	image, t := r.Base.Traits.Image, r.Spec.Data.Transform
-	s := &privacy.Settings{
-		About: r.Spec.About, ClassNames: r.Classes, Channels: image[0], Height: image[1], Width: image[2], RegionKinds: r.Regions.Kinds, RegionBoxes: r.Regions.Boxes,
-		Window: string(t.Window), Photometric: t.Photometric, Background: t.Background, Resize: t.Resize, Crop: t.Crop, CropMargins: string(t.CropMargins),
-	}
-	if !r.Spec.Data.Public {
-		_, s.Cohort = domain.SplitCohort(r.Spec.Privacy.Domain)
-	}
-	for _, c := range r.Spec.JointData().Attributes {
-		l := privacy.Label{Name: c.Name, Kind: string(c.Kind), Values: c.Values, Separator: c.Separator, None: c.None}
-		if len(c.Bins) > 0 {
-			l.Values = c.Levels()
-		}
-		s.ClassLabel, s.Labels = r.Spec.JointData().Table.Label, append(s.Labels, l)
-	}
-	return s
-}
-
-// AddTimes adds the wall times and rates that may be shared.
+// AddTimes adds the date, and the wall times and rates that do not tell the number of private images.
 func (r *Run) AddTimes(report *results.Report, timings *rundir.Timings) {
 	report.Seconds = r.sharedSeconds(timings.Known())
 	countReleased(report, r.Ledger, r.ID, r.Training().Phase)
 	r.finishRates(report)
+	// The last day would tell how long the run took.
+	if !r.TestMode && !timings.Began.IsZero() {
+		report.Date = timings.Began.Format(time.DateOnly)
+	}
 }
 
 // Write writes report.json and the page.
 func (r *Run) Write(report *results.Report, statement *privacy.Statement) error {
+	if !r.Spec.Data.Public {
+		report = report.WithoutStops()
+	}
 	content, err := report.JSON()
 	if err != nil {
 		return err

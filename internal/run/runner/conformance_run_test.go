@@ -9,7 +9,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -139,9 +138,6 @@ func (l tapped) Apply(step uint64, noised []int32) error {
 	return l.Learner.Apply(step, noised)
 }
 
-// samplingTimes are the lines of a report that time the drawing of images from the released model, and the training on them.
-var samplingTimes = regexp.MustCompile(`("(sample|classifier)":|"samples_per_second":|<td>(time of the stage "(sample|classifier)"|speed of generating images)</td>).*`)
-
 // Two runs whose learners get the same sums leave the same files, though the second has other
 // images, fewer of them, and none of one class.
 func TestPhasesLeaveOnlyWhatWasReleased(t *testing.T) {
@@ -183,9 +179,7 @@ func TestPhasesLeaveOnlyWhatWasReleased(t *testing.T) {
 			delete(files, "SHA256SUMS") // a function of the others
 			files["metrics.jsonl"] = fileOf(t, o.Out, "metrics.jsonl")
 			for name, content := range files { // the ledger's head names the real releases
-				if files[name] = bytes.ReplaceAll(content, []byte(s.LedgerHead), nil); strings.HasPrefix(name, "report.") {
-					files[name] = samplingTimes.ReplaceAll(files[name], nil)
-				}
+				files[name] = bytes.ReplaceAll(content, []byte(s.LedgerHead), nil)
 			}
 			return files
 		}

@@ -12,7 +12,7 @@ from dploda.program import StrPath, flags
 from dploda.progress import call
 
 
-def compare(config: StrPath | Mapping[str, Any], sweep: Mapping[str, Any] | None = None, *, out: StrPath, seeds: int | None = None,
+def compare(config: StrPath | Mapping[str, Any], sweep: Mapping[str, Any] | None = None, *, out: StrPath, seeds: int | Iterable[int] | None = None,
             progress: bool = True, show_private: bool = False, **options: Any) -> Any:
     """Makes a run for each combination of values and each seed, and returns a pandas DataFrame with a row for each combination.
 
@@ -22,7 +22,7 @@ def compare(config: StrPath | Mapping[str, Any], sweep: Mapping[str, Any] | None
     Args:
         config: a run's config as `dploda init` wrote it, or its keys in a dict. Without sweep and seeds it is a comparison's.
         sweep: the values of each key, such as {"adapter.rank": [2, 4], "privacy": {"epsilon": [1, 10]}}.
-        seeds: runs for each combination; 3 by default.
+        seeds: the number of runs for each combination, 3 by default, or a list of their seeds.
         **options: flags of `dploda compare`, such as data=, state= or cluster=. dry_run=True returns the plan, and spends nothing.
     """
     import pandas
@@ -32,12 +32,13 @@ def compare(config: StrPath | Mapping[str, Any], sweep: Mapping[str, Any] | None
         if isinstance(values, str) or not isinstance(values, Iterable):
             raise TypeError(f"the sweep of {key} must be a list of values, not {values!r}")
         axes.append(key.replace("__", ".") + "=" + json.dumps(configs.plain(list(values)), ensure_ascii=False)[1:-1])
+    seeds_text = json.dumps(configs.plain(list(seeds))) if isinstance(seeds, Iterable) and not isinstance(seeds, str) else seeds
     with tempfile.TemporaryDirectory() as scratch:
         if isinstance(config, str | os.PathLike):
             path = Path(config).expanduser()
         else:
             configs.write(path := Path(scratch, "run.yaml"), configs.without_none(configs.from_keywords(config)))
-        given = {"out": Path(out).expanduser(), "sweep": axes, "seeds": seeds, "measure": False} | options
+        given = {"out": Path(out).expanduser(), "sweep": axes, "seeds": seeds_text, "measure": False} | options
         rows = json.loads(call(["compare", path, *flags(given)], progress, show_private))["rows"]
     return pandas.DataFrame([record(row) for row in rows])
 

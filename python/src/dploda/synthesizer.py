@@ -215,19 +215,23 @@ class Synthesizer:
         return Preview(classes, plan.unit, self.domain, tuple(warnings), plan, sheet, attributes, found)
 
     def plan(self, images: Any = None, labels: Any = None, groups: Any = None, *, image_column: str | None = None,
-             masks: Any = None, boxes: Any = None, kinds: Kinds = None, measure: bool = False, **options: Any) -> Plan:
+             masks: Any = None, boxes: Any = None, kinds: Kinds = None, measure: bool = False, board: StrPath | None = None,
+             **options: Any) -> Plan:
         """Forecasts what fit would cost and give with the same arguments, and spends nothing.
 
         Without images it plans for those that were last passed or, before any, for colour images of
-        32x32 pixels. measure takes about ten seconds to estimate the hours on this machine.
+        32x32 pixels. measure takes about ten seconds to estimate the hours on this machine. board names an HTML file, to
+        which the page for an ethics board is written.
         """
+        if board is not None and images is None and self._spec is None:
+            raise TypeError("the page for an ethics board describes your images: pass them too")
         with self._workspace.open():
             if images is not None:
                 self._spec, remarks = self._look(self._stage(images, labels, groups, image_column, options, regions=Regions(masks, boxes, kinds)))
                 self._tell(remarks, "plan")
             elif (options and self._spec) or any(given is not None for given in (labels, groups, image_column, masks, boxes, kinds)):
                 raise TypeError("pass the images together with these arguments")
-            plan = self._forecast(self._spec or self._configure(self._stage_placeholders(options), "plan")[0], measure)
+            plan = self._forecast(self._spec or self._configure(self._stage_placeholders(options), "plan")[0], measure, board)
         if self._spec is None:
             plan.details["notes"].append("this plan assumes colour images of 32x32 pixels without groups, and downloads no encoder: pass your images for an exact one")
         return Plan.from_json(plan.details)
@@ -447,9 +451,10 @@ class Synthesizer:
             free["guide"] = {"encoder": encoder}
         return config.without_none(config.merge(workspace.stored_config(), {key: value for key, value in free.items() if value}))
 
-    def _forecast(self, spec: config.Config, measure: bool) -> Plan:
+    def _forecast(self, spec: config.Config, measure: bool, board: StrPath | None = None) -> Plan:
         config.write(path := self._workspace.folder / "forecast.yaml", spec)
-        options = {"epsilon": spec["privacy"]["epsilon"], "measure": measure, "state": self._state, "device": self.device}
+        options = {"epsilon": spec["privacy"]["epsilon"], "measure": measure, "state": self._state, "device": self.device,
+                   "board": "none" if board is None else Path(board).expanduser().absolute()}
         return Plan.from_json(json.loads(self._call("plan", path, *flags(options))))
 
     def _run(self, spec: config.Config, folder: Path) -> None:

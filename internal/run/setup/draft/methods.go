@@ -143,7 +143,8 @@ func fitLearningRate(f *config.Finetune, noiseMultiplier float64) {
 
 // setLearningRate makes the rate fall to a tenth.
 func setLearningRate(f *config.Finetune, rate float64) {
-	f.LearningRate, f.FinalLearningRate = rate, math.Round(rate*1e6)/1e7
+	f.LearningRate = rate
+	f.FinalLearningRate = config.TenthOf(rate)
 }
 
 // linearSteps are those of a direct classifier that has the whole budget.

@@ -47,6 +47,8 @@ func whoIsProtected(spec *config.RunSpec, row forecast.Row) string {
 	}
 	var who string
 	switch {
+	case data.Protects == config.ProtectsPerson && (slices.Contains(data.SkipChecks, config.CheckPeople) || slices.Contains(data.SkipChecks, config.CheckCopies)):
+		who = "each " + one + "; the results will NOT say that persons are protected, since the check people or copies is skipped"
 	case data.Protects == config.ProtectsPerson:
 		who, one = "each person with all their images, as you declared", "person"
 	case data.UnitSources() > 0:

@@ -40,6 +40,12 @@ func tune(spec *config.RunSpec, source string, exported bool) (*config.RunSpec, 
 		return nil, err
 	}
 	targets := tuned.Adapter.Targets
+	followOwnRate := func() {
+		if !exported && slices.Contains(spec.Decided(), "finetune.learning_rate") {
+			tuned.Finetune.FinalLearningRate = config.TenthOf(spec.Finetune.LearningRate)
+		}
+	}
+	followOwnRate()
 	// An impossible config must not reach the plan, and only this error has its place in the file.
 	if _, err := spec.WithTuned(tuned); err != nil {
 		return nil, err
@@ -50,6 +56,7 @@ func tune(spec *config.RunSpec, source string, exported bool) (*config.RunSpec, 
 	if spec.Adapter.Kind == "full" && !exported {
 		trainOwnWeights(tuned, base, targets)
 	}
+	followOwnRate() // The rules above may have set both rates again.
 	return spec.WithTuned(tuned)
 }
 

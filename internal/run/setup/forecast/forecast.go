@@ -51,6 +51,7 @@ type Forecast struct {
 	Sites     *agreement.Agreement `json:"sites,omitempty"`      // of a joint run, at the config's own ε
 	Rows      []Row                `json:"rows"`
 	Notes     []string             `json:"notes"`
+	BoardPage string               `json:"board_page,omitempty"` // the file for an ethics board, if one was written
 	// Alone is the time on this machine without other programs, by processor time;
 	// null: not measured.
 	Alone          *Hours `json:"hours_alone"`
@@ -59,7 +60,15 @@ type Forecast struct {
 	minorDPSGD     bool   // other phases decide what the images show, so the text leaves DP-SGD's figures out
 	gpu            string // GPUBytes for people
 	summaries      string // a line for each phase
+
+	// own is the run at the config's own ε, or nil with ownErr.
+	own    *runplan.Plan
+	ownErr error
+	domain *privacy.Domain
 }
+
+// Own returns the run at the config's own ε, and its data domain, which is nil unless a ledger has it.
+func (f *Forecast) Own() (*runplan.Plan, *privacy.Domain, error) { return f.own, f.domain, f.ownErr }
 
 // Row is one ε.
 type Row struct {
@@ -118,6 +127,8 @@ func New(ctx context.Context, spec *config.RunSpec, o Options) (*Forecast, error
 		return nil, err
 	}
 	held, heldErr := r.AtEpsilon(spec.Privacy.Epsilon)
+	f.own = held
+	f.ownErr = heldErr
 	if heldErr == nil {
 		f.HeldSigma = held.Training().NoiseMultiplier()
 		shares, err := Division(held)
@@ -224,6 +235,7 @@ func (f *Forecast) row(r *runplan.Plan, o Options) (Row, error) {
 		preview.Verdict = "enough budget is left, but this run would be refused for its noise, which exceeds the signal"
 	}
 	if preview != nil {
+		f.domain = preview.Facts
 		row.Domain = fmt.Sprintf("data domain %s: %s", preview.Name, preview.Verdict)
 	}
 	return row, nil
