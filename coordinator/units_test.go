@@ -6,7 +6,7 @@ import (
 
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/inputs/persons"
+	"github.com/dploda/dploda/internal/persons"
 )
 
 func TestSampledRunsLeaveOutTheSameConflicts(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/format/terminal"
-	"github.com/dploda/dploda/internal/inputs/persons"
+	"github.com/dploda/dploda/internal/persons"
 	"github.com/dploda/dploda/internal/run/statedir"
 )
 

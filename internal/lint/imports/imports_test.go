@@ -21,7 +21,7 @@ var floors = [][]string{
 	{"internal/format", "checkpoint"},
 	{"internal/network", "internal/device", "internal/data"},
 	{"ringallreduce", "internal/replica", "dp", "internal/nn", "dataset"},
-	{"worker", "internal/fleet", "model", "internal/inputs"},
+	{"worker", "internal/fleet", "model", "internal/inputs", "internal/persons"},
 	{"coordinator", "internal/phase"},
 	{"internal/method"},
 	{"pipeline"},
@@ -127,7 +127,7 @@ func check(t *testing.T, rel, path string) {
 // checkOutside holds the bans on single libraries.
 func checkOutside(t *testing.T, rel, pkg, imported string) {
 	switch {
-	case strings.HasPrefix(imported, "math/rand") && pkg != "internal/device/conformance": // which only makes test cases
+	case strings.HasPrefix(imported, "math/rand") && pkg != "internal/device/conformance" && pkg != "internal/testkit/histories": // which only make test cases
 		t.Errorf("%s imports %s: noise, samples and keys come from cryptographic generators, draws from counters", rel, imported)
 	case imported == "net/http/pprof" || imported == "expvar":
 		t.Errorf("%s imports %s: it serves arguments, sizes and times; internal/network/admin serves what may be seen", rel, imported)

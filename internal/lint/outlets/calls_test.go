@@ -279,6 +279,7 @@ var allowedCalls = map[string]string{
 	`internal/cluster: metrics.Worker(func(w *admin.Worker) { w.Connected, w.Phase, w.Expires = state.connected.Load(), state.phase(), o.Identity.Expires() })`:        "whether processes are there and agree; no value of a run",
 	`internal/cluster: g.log.Error("a worker did what it may not and was shut out", "worker", worker, "what", what)`:                                                   "a subject that the worker may not use; it carries names and numbers of generations",
 	`internal/cluster: s.log.Error("the job cannot go on here", "id", j.Job.Short(), "cause", err)`:                                                                    freeText,
+	`internal/cluster: s.log.Warn("the job is tried again", "id", j.Job.Short(), "cause", err)`:                                                                        freeText,
 	`internal/cluster: m.log.Error("the job's end could not be recorded", "cause", err)`:                                                                               freeText,
 	`internal/cluster: f.jobLog(f.store.Jobs().Running).Info("this coordinator leads", "term", term)`:                                                                  version,
 	`internal/cluster: w.log.Warn("the disk of --state takes no file in time: another coordinator shall lead")`:                                                        "a constant sentence",

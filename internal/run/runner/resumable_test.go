@@ -13,7 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/format/rundir"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
-	"github.com/dploda/dploda/internal/inputs/persons"
+	"github.com/dploda/dploda/internal/persons"
 	"github.com/dploda/dploda/internal/run/setup/admission"
 	"github.com/dploda/dploda/internal/run/statedir"
 	"github.com/dploda/dploda/model/denoiser"

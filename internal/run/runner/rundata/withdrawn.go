@@ -9,7 +9,7 @@ import (
 	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
-	"github.com/dploda/dploda/internal/inputs/persons"
+	"github.com/dploda/dploda/internal/persons"
 )
 
 // Withdrawn tells whom no step may read. The zero value is nobody.

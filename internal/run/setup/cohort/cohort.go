@@ -16,7 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
-	"github.com/dploda/dploda/internal/inputs/persons"
+	"github.com/dploda/dploda/internal/persons"
 	"github.com/dploda/dploda/internal/run/statedir"
 )
 

@@ -23,7 +23,7 @@ import (
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/inputs/config"
 	"github.com/dploda/dploda/internal/inputs/drawn"
-	"github.com/dploda/dploda/internal/inputs/persons"
+	"github.com/dploda/dploda/internal/persons"
 	"github.com/dploda/dploda/internal/run/setup/cohort"
 	"github.com/dploda/dploda/internal/run/setup/draft"
 	"github.com/dploda/dploda/internal/run/statedir"

@@ -9,7 +9,7 @@ import (
 	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs/config"
-	"github.com/dploda/dploda/internal/inputs/persons"
+	"github.com/dploda/dploda/internal/persons"
 	"github.com/dploda/dploda/internal/run/statedir"
 )
 
