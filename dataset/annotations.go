@@ -44,25 +44,28 @@ func hashAnnotation(mac io.Writer, d Dataset, image int) {
 	mac.Write(a.Mask)
 }
 
-// annotate gives a file's images their annotations. A file whose annotation is wrong cannot be used.
-func (s Source) annotate(r *annotation.Reader, file string, images []decoded) []decoded {
-	if r == nil || images[0].err != nil {
-		return images
-	}
-	g := images[0].Entry.Grid
-	if max(images[0].H, images[0].W) > maxSide { // the builder refuses it
-		return images
+// annotate decodes a file, with the slices that its masks choose if they do, and gives its images their annotations. A
+// file whose annotation is wrong cannot be used.
+func (s Source) annotate(r *annotation.Reader, file string, decode func(only []int) []decoded) []decoded {
+	if r == nil {
+		return decode(nil)
 	}
 	marks, err := r.Read(file)
+	images := decode(marks.Slices)
+	if images[0].err != nil || max(images[0].H, images[0].W) > maxSide { // the builder refuses the latter
+		return images
+	}
 	if err != nil {
 		return []decoded{{err: err}}
 	}
+	g := images[0].Entry.Grid
 	packed, err := r.Annotate(marks, g, len(images), images[0].Flags&flagUnrotated != 0 && !s.Transform.Upright, s.Transform.frame)
 	if err != nil {
 		return []decoded{{err: err}}
 	}
 	for i := range images {
 		images[i].annotation = packed[i]
+		images[i].chosen = marks.Slices
 	}
 	return images
 }
@@ -109,6 +112,11 @@ func (o *Opened) sharedAnnotation(units *Units) error {
 	unitOf, images := map[string]int{}, layout.Paths(dir.ImagesAmong(dir.ReadableFiles()))
 	for i, unit := range units.ofImages() {
 		unitOf[o.Path(i)], images = unit, append(images, o.Path(i)) // a manifest may name any file
+	}
+	for _, file := range images { // all sequences of a case take its annotation
+		if unit, read := unitOf[s.leadOf(file)]; read {
+			unitOf[file] = unit
+		}
 	}
 	slices.Sort(images)
 	return r.CheckSharing(slices.Compact(images), unitOf)

@@ -62,7 +62,9 @@ func (f *Found) surveyAnnotations(p *survey.Proposal, known Known, root string, 
 	if a.Format == annotation.YOLO || a.Format == annotation.Table { // these leave out the images that show nothing
 		a.Missing = annotation.Empty
 	}
-	r, err := annotation.Open(a.Spec, p.Layout, f.Folder)
+	y := p.Layout
+	y.Slices = y.Slices.WithMasks()
+	r, err := annotation.Open(a.Spec, y, f.Folder)
 	if err != nil {
 		return err
 	}

@@ -42,6 +42,9 @@ func (f *Found) Lines() []string {
 	lines := f.Layout.Lines()
 	if f.Annotations != nil {
 		lines = append(lines, f.Annotations.Line())
+		if f.Slices.Count > 0 {
+			lines = append(lines, "the slices that show each volume's own regions")
+		}
 	}
 	return lines
 }

@@ -116,7 +116,7 @@ func (f *Found) selectDICOM(l *layout.Listing) []series {
 	f.Remarks = append(f.Remarks, aboutSkipped(files, f.SkipDICOM)...)
 	kept, _ := skipKinds(l, files, f.Layout)
 	all := seriesOf(kept)
-	f.tellOfSeries(files, all)
-	pickSlices(l, all, f.Slices)
+	f.askOfSeries(files, all)
+	pickSlices(l, all, f.Slices, nil)
 	return all
 }

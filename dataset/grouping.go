@@ -91,6 +91,7 @@ func (g Grouping) Foresee(s Source) (*Units, error) {
 	}
 	defer l.Close()
 	files, skipped := skipKinds(l, dicomFiles(l), s.Layout)
+	skipped = append(skipped, pickSequences(l, s.Layout)...)
 	r := roster{names: make([]string, 0, len(l.Images)), unsure: s.LeaveOut, source: &s, series: seriesOf(files), leftOut: skipped}
 	for _, f := range l.Images {
 		if s.LeaveOut && (f.Unusable != "" || !datadir.MayBeImage(f.Path)) {

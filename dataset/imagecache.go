@@ -52,8 +52,10 @@ func eachImage[T any](l *layout.Listing, progress func(done, of int), read func(
 }
 
 // readThrough returns what is cached of a file's images or else what is computed of them, with the
-// file's ID, from which sliceID derives those under which they may be cached.
-func readThrough[T any](key cacheKey, l *layout.Listing, f datadir.File, s codec.Slices, cached func(cache.ID) (T, bool), compute func(codec.Image) (T, error)) (all []T, id cache.ID, err error) {
+// file's ID, from which sliceID derives those under which they may be cached. only is as in codec.Input.
+func readThrough[T any](key cacheKey, l *layout.Listing, f datadir.File, s codec.Slices, only []int, cached func(cache.ID) (T, bool), compute func(codec.Image) (T, error)) ([]T, cache.ID, error) {
+	var all []T
+	var id cache.ID
 	file, err := l.OpenFile(f)
 	if err != nil {
 		return nil, id, err
@@ -63,13 +65,22 @@ func readThrough[T any](key cacheKey, l *layout.Listing, f datadir.File, s codec
 	if err != nil {
 		return nil, id, err
 	}
+	in.Only = only
+	sequences, err := sequencesOf(f.Path, s)
+	if err != nil {
+		return nil, id, err
+	}
 	identify := func() cache.ID {
-		if info, err := file.Stat(); err == nil {
-			if version := datadir.VersionOf(info); version != "" {
-				return sha256.Sum256(fmt.Appendf(nil, "%s%s\x00%q %s %v %x", cache.Magic, key, f.Path, version, s, in.Header))
-			}
+		info, err := file.Stat()
+		if err != nil {
+			return cache.ID{}
 		}
-		return cache.ID{}
+		own := datadir.VersionOf(info)
+		others := versionOfSequences(l.FS, sequences)
+		if own == "" || others == "" {
+			return cache.ID{}
+		}
+		return sha256.Sum256(fmt.Appendf(nil, "%s%s\x00%q %s %v %x %v %s", cache.Magic, key, f.Path, own, s, in.Header, only, others))
 	}
 	id = identify()
 	for i := range max(s.Count*len(s.Planes()), 1) {
@@ -82,7 +93,12 @@ func readThrough[T any](key cacheKey, l *layout.Listing, f datadir.File, s codec
 		}
 		all = append(all, v)
 	}
-	if all, err = codec.UseSlices(in, s, compute); identify() != id { // it changed meanwhile
+	if sequences != nil {
+		all, err = useSequences(l, sequences, s, only, compute)
+	} else {
+		all, err = codec.UseSlices(in, s, compute)
+	}
+	if identify() != id { // it changed meanwhile
 		id = cache.ID{}
 	}
 	return all, id, err
@@ -117,6 +133,7 @@ type decoded struct {
 	err    error
 
 	annotation annotation.Packed // which is not cached
+	chosen     []int             // the slices that its file's masks have chosen; nil: evenly spaced ones
 }
 
 // imageCache is what was cached of a listing's images, and what is to be.
@@ -134,8 +151,8 @@ func (s Source) openCache(l *layout.Listing, split Split) *imageCache {
 	return &imageCache{source: s, key: key, mark: keyMark(s.Kept.Key), before: s.Kept.file(key).OpenImages(), entries: make([]cache.Entry, 0, len(l.Images))}
 }
 
-func (c *imageCache) decode(l *layout.Listing, f datadir.File) []decoded {
-	all, id, err := readThrough(c.key, l, f, c.source.Layout.Slices, c.find, c.source.transformed)
+func (c *imageCache) decode(l *layout.Listing, f datadir.File, only []int) []decoded {
+	all, id, err := readThrough(c.key, l, f, c.source.Layout.Slices, only, c.find, c.source.transformed)
 	if err != nil {
 		return []decoded{{err: err}}
 	}

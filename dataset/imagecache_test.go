@@ -50,7 +50,7 @@ func opened(t *testing.T, s Source) (o *Opened, anew int) {
 	k := s.openCache(l, Train)
 	defer k.before.File.Close()
 	for _, f := range l.Images {
-		if d := k.decode(l, f)[0]; d.offset == 0 || d.err != nil {
+		if d := k.decode(l, f, nil)[0]; d.offset == 0 || d.err != nil {
 			anew++
 		}
 	}

@@ -14,8 +14,8 @@ import (
 // sampledArrays are its npz files with images, the most complete first. labels.npz has none.
 var sampledArrays = []string{"samples.npz", "samples-rgb.npz", "gen.npz"}
 
-// sampledCopies are its folders with the same images as images/, at 16 bits.
-var sampledCopies = []string{"dicom", "png16"}
+// sampledCopies are its folders with the same images as images/, at 16 bits or by sequence.
+var sampledCopies = []string{"dicom", "png16", "sequences"}
 
 const sampledLabels = "images/metadata.csv"
 

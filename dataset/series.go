@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 
+	"github.com/dploda/dploda/internal/data/annotation"
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
@@ -32,15 +33,23 @@ func seriesOf(files []taggedFile) (all []series) {
 }
 
 // pickSlices removes from a listing the single-frame files that the declared slices pass over, and
-// returns their paths. What is picked of a series depends on its own files alone.
-func pickSlices(l *layout.Listing, all []series, declared codec.Slices) (passedOver []string) {
+// returns their paths. What is picked of a series depends on its own files and their annotations alone.
+func pickSlices(l *layout.Listing, all []series, declared codec.Slices, annotations *annotation.Reader) []string {
+	var passedOver []string
 	if declared.Count == 0 {
 		return nil
 	}
 	passed := map[string]bool{}
 	for _, s := range all {
 		stack := s.stack()
-		picked := codec.Slices(declared).Of(len(stack))
+		picked := declared.Of(len(stack))
+		if declared.By == codec.ByMasks && annotations != nil {
+			var files []string
+			for _, f := range stack {
+				files = append(files, path.Join(l.Root, f.file))
+			}
+			picked = annotations.ChooseFiles(files)
+		}
 		for i, f := range stack {
 			if _, ok := slices.BinarySearch(picked, i); !ok {
 				passed[f.file], passedOver = true, append(passedOver, f.file)

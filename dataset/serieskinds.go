@@ -87,9 +87,9 @@ func listKinds(kinds []SeriesKind) string {
 	return strings.Join(parts, ", ")
 }
 
-// tellOfSeries lists the kinds of series, and asks which are meant if several would be mixed. files are all DICOM files,
+// askOfSeries lists the kinds of series, and asks which are meant if several would be mixed. files are all DICOM files,
 // and read are the series that the layout leaves.
-func (f *Found) tellOfSeries(files []taggedFile, read []series) {
+func (f *Found) askOfSeries(files []taggedFile, read []series) {
 	images := slices.DeleteFunc(slices.Clone(files), func(file taggedFile) bool {
 		return file.Kind == codec.NonImage || slices.Contains(f.SkipDICOM, file.Kind)
 	})

@@ -51,7 +51,13 @@ func summarize(p codec.Image) summary {
 	sum := sha256.New()
 	sum.Write(words("pixels", uint64(p.C), uint64(p.H), uint64(p.W)))
 	sum.Write(p.Pix)
-	return summary{p.H, p.W, p.Colours(), [sha256.Size]byte(sum.Sum(nil)), toneOf(p), unrotated, grid}
+	s := summary{p.H, p.W, p.Colours(), [sha256.Size]byte(sum.Sum(nil)), toneOf(p), unrotated, grid}
+	for _, other := range p.Others {
+		s.Colours = 3
+		s.Tone.Deep = s.Tone.Deep || other.Levels != nil
+		s.Tone.Hounsfield = false // a fixed window would not suit the other sequences
+	}
+	return s
 }
 
 // tone is what Shades counts of one image.
@@ -141,7 +147,7 @@ func (s *Shades) aboutDepth() (all problem.Notes) {
 }
 
 func aboutPartial(first string) error {
-	return problem.FirstVolume.Errorf("some NIfTI files, such as %s, hold several volumes (times, sequences or channels), and only the first is read: to train on another, save it as a file of its own", first)
+	return problem.FirstVolume.Errorf("some NIfTI files, such as %s, hold several volumes (times, sequences or channels), and only the first is read: name up to three by their numbers from 0, as in data.slices.sequences: 0,1,2 (--sequences of 'dploda init'), and they become the channels of one image", first)
 }
 
 func aboutUnrotated(n int, first string) error {

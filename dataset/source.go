@@ -13,6 +13,7 @@ import (
 
 	"github.com/dploda/dploda/internal/data/annotation"
 	"github.com/dploda/dploda/internal/data/attributes"
+	"github.com/dploda/dploda/internal/data/cache"
 	"github.com/dploda/dploda/internal/data/codec"
 	"github.com/dploda/dploda/internal/data/datadir"
 	"github.com/dploda/dploda/internal/data/layout"
@@ -71,7 +72,8 @@ type Opened struct {
 	arrays    *Source // of the other kinds
 	split     Split
 	transform Transform
-	// series are the series of its DICOM files, and passedOver their files that are not among the declared slices.
+	// series are the series of its DICOM files, and passedOver their files that are not among the declared slices, and the
+	// files of the sequences for which another file stands.
 	series     []series
 	passedOver []string
 	dicom      []taggedFile // with those that are passed over
@@ -287,7 +289,8 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 		defer annotations.Close()
 	}
 	o, b := &Opened{doubts: survey.Doubts(l), root: l.Root}, builder{transform: s.Transform}
-	s.selectDICOM(o, l)
+	s.selectDICOM(o, l, annotations)
+	o.passedOver = append(o.passedOver, pickSequences(l, s.Layout)...)
 	k := s.openCache(l, split)
 	if cached := k.before; cached.Len()*cached.C*cached.H*cached.W > spool.HeapLimit {
 		b.cached = cached.File // which the garbage collector closes
@@ -298,9 +301,10 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 	var unrotated []string
 	var packed []annotation.Packed
 	var planes []codec.Plane
+	chosen := map[string][]int{} // the slices that each file's masks have chosen
 	partial := ""
 	for f, p := range eachImage(l, s.Read, func(f datadir.File) []decoded {
-		return s.annotate(annotations, path.Join(l.Root, f.Path), k.decode(l, f))
+		return s.annotate(annotations, path.Join(l.Root, f.Path), func(only []int) []decoded { return k.decode(l, f, only) })
 	}) {
 		if annotation.IsConflict(p.err) {
 			return nil, fmt.Errorf("%s in %s %w; data.unusable does not cover this", f.Path, s.Folder, p.err)
@@ -319,6 +323,7 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 		}
 		if annotations != nil {
 			packed = append(packed, p.annotation)
+			chosen[f.Path] = p.chosen
 		}
 		if p.Flags&flagUnrotated != 0 && !s.Transform.Upright {
 			unrotated = append(unrotated, f.Path)
@@ -361,7 +366,11 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 		}
 		return &originals{len(starts), func(file int, use func(int, codec.Image)) error {
 			image := starts[file]
-			return s.withFile(l, o.Names[image], func(p codec.Image) { use(image, p); image++ })
+			name := o.Names[image]
+			return s.withCase(l, name, chosen[name], func(p codec.Image) {
+				use(image, p)
+				image++
+			})
 		}, l.Close}, nil
 	}
 	if h, w := b.first.H, b.first.W; annotations != nil {
@@ -372,12 +381,12 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 }
 
 // selectDICOM takes the files out of a listing that are skipped, or none of the declared slices.
-func (s Source) selectDICOM(o *Opened, l *layout.Listing) {
+func (s Source) selectDICOM(o *Opened, l *layout.Listing, annotations *annotation.Reader) {
 	files := dicomFiles(l)
 	o.doubts = append(o.doubts, aboutSkipped(files, s.Layout.SkipDICOM).Texts()...)
 	o.dicom, o.skipped = skipKinds(l, files, s.Layout)
 	o.series = seriesOf(o.dicom)
-	o.passedOver = pickSlices(l, o.series, s.Layout.Slices)
+	o.passedOver = pickSlices(l, o.series, s.Layout.Slices, annotations)
 }
 
 func isRare(flags uint8) bool { return flags&flagRare != 0 }
@@ -518,18 +527,16 @@ func (o *Opened) name(i int) string {
 // Path returns the path of an image's file within the data folder, or "image N" for an image in an array.
 func (o *Opened) Path(i int) string { return path.Join(o.root, o.name(i)) }
 
-// withFile decodes a file of a listing for use.
+// withFile decodes a file of a listing for use, by itself and with evenly spaced slices.
 func (s Source) withFile(l *layout.Listing, path string, use func(codec.Image)) error {
-	file, err := l.OpenFile(datadir.File{Path: path})
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	in, err := codec.Input{File: file}.WithHeader(l.FS, path)
-	if err != nil {
-		return err
-	}
-	_, err = codec.UseSlices(in, s.Layout.Slices, func(p codec.Image) (any, error) {
+	s.Layout.Slices.Sequences = ""
+	return s.withCase(l, path, nil, use)
+}
+
+// withCase decodes a file for use as Open does: with its further sequences, and with the slices that its masks have chosen.
+func (s Source) withCase(l *layout.Listing, path string, only []int, use func(codec.Image)) error {
+	uncached := func(cache.ID) (any, bool) { return nil, false }
+	_, _, err := readThrough("", l, datadir.File{Path: path}, s.Layout.Slices, only, uncached, func(p codec.Image) (any, error) {
 		use(p)
 		return nil, nil
 	})

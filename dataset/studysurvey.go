@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// A classifier sees a volume by so many slices in each plane, from this middle percentage. Source: trials on the
-	// validation volumes of tools/volumes.py.
-	slicesOfAPlane, middleOfAPlane = 3, 50
+	// A classifier sees a volume by so many slices in each plane, from this middle percentage. Source: cross-validation
+	// within the training and validation volumes of the two sets of tools/volumes.py.
+	slicesOfAPlane, middleOfAPlane = 3, 40
 	// It sees a DICOM series, which has one plane, by so many slices of its whole depth. Source: a limit on time.
 	slicesOfASeries = 16
 )

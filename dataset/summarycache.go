@@ -53,7 +53,7 @@ func (k Kept) openSummaries(l *layout.Listing) *summaryCache {
 }
 
 func (s *summaryCache) summarize(l *layout.Listing, f datadir.File, slices codec.Slices) (all []summarized) {
-	summaries, id, err := readThrough(s.key, l, f, slices, func(id cache.ID) (summary, bool) {
+	summaries, id, err := readThrough(s.key, l, f, slices, nil, func(id cache.ID) (summary, bool) {
 		cached, ok := s.before[id]
 		return cached, ok
 	}, func(p codec.Image) (summary, error) { return summarize(p), nil })

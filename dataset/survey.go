@@ -262,7 +262,7 @@ func (k Known) forFiles(found *Found) []string {
 	annotated := found.Annotations != nil
 	flat := found.Slices.Count == 0
 	for option, given := range map[string]bool{
-		"test": k.Split.Test != nil, "test-table": k.Split.TestTables != nil, "ignore": k.Ignore != nil, "skip-dicom": k.SkipDICOM != nil, "series": k.Series != nil,
+		"test": k.Split.Test != nil, "test-table": k.Split.TestTables != nil, "ignore": k.Ignore != nil, "skip-dicom": k.SkipDICOM != nil, "series": k.Series != nil, "sequences": k.Slices.Sequences != "",
 		"annotations": k.Annotations.Asked() && (!annotated || k.Annotations.Places != nil || k.Annotations.Columns != nil),
 		"slices":      flat && k.Slices.Count != 0, "slice-middle": flat && k.Slices.Middle != 0, "slice-plane": flat && k.Slices.Plane != "",
 	} {
@@ -335,7 +335,7 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 		return nil, problem.NoTable.Errorf("the labels need a table in %s that names the images: say with --table which", dir)
 	}
 	if known.Slices.Count == 0 && known.Slices != (codec.Slices{}) {
-		p.Questions = append(p.Questions, problem.Volumes.New("--slice-middle and --slice-plane choose among the slices of volumes: say with --slices how many are read"))
+		p.Questions = append(p.Questions, problem.Volumes.New("--slice-middle, --slice-plane and --sequences choose among the slices of volumes: say with --slices how many are read"))
 	}
 	classes := known.Classes
 	if classes == nil {
@@ -362,6 +362,8 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 		return surveyFolder(dir, known)
 	}
 	s.found.AnswerFor = s.found.suitedAnswers(series)
+	s.found.askOfSequences(l)
+	pickSequences(l, p.Layout)
 	if known.FindPeople {
 		units := undeclaredUnits(l, series)
 		signs := append(survey.People(p.Layout, dir, l, survey.Grouping{Units: units}), peopleInFiles(l, l.Images, units)...)
@@ -404,6 +406,7 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 	if s.found.SkipDICOM != nil || s.found.Series != nil {
 		skipKinds(test, dicomFiles(test), s.found.Layout)
 	}
+	pickSequences(test, p.Layout)
 	s.found.TestImages = len(test.Images)
 	return s.done(), test.Close()
 }

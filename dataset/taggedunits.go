@@ -89,6 +89,11 @@ func (g Grouping) unreadFiles(o *Opened, names []string) []unreadFile {
 			}
 		}
 	}
+	for _, file := range o.passedOver {
+		if lead := o.source.leadOf(file); lead != file && unitOf[lead] != "" { // it is a further sequence of that case
+			all = append(all, unreadFile{file, unitOf[lead]})
+		}
+	}
 	if o.skipped == nil || g == (Grouping{}) {
 		return all
 	}

@@ -63,8 +63,8 @@ func Likenesses(key []byte, sets ...Dataset) ([][16]byte, error) {
 	return tags, nil
 }
 
-// likenessesPassedOver returns the likenesses of each DICOM file that is not read, so that other slices of a series
-// open no second budget.
+// likenessesPassedOver returns the likenesses of each file that is passed over, so that other slices of a series, or other
+// sequences of a case, open no second budget.
 func (o *Opened) likenessesPassedOver(key []byte) (all [][][16]byte, _ error) {
 	if o.passedOver == nil {
 		return nil, nil
@@ -74,8 +74,9 @@ func (o *Opened) likenessesPassedOver(key []byte) (all [][][16]byte, _ error) {
 		return nil, errChanged
 	}
 	defer l.Close()
-	for _, tags := range inOrder(len(o.passedOver), func(i int) (tags [][16]byte) {
-		_ = o.source.withFile(l, o.passedOver[i], func(p codec.Image) { tags = likenessesOf(p, key) }) // no run has read a damaged one
+	for _, tags := range inOrder(len(o.passedOver), func(i int) [][16]byte {
+		var tags [][16]byte
+		_ = o.source.withFile(l, o.passedOver[i], func(p codec.Image) { tags = append(tags, likenessesOf(p, key)...) }) // no run has read a damaged one
 		return tags
 	}) {
 		all = append(all, tags)

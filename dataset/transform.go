@@ -64,6 +64,9 @@ func (t Transform) Apply(d Dataset) (*Memory, error) {
 // apply transforms one picture. Its error goes on a sentence that begins with
 // the picture's name; it depends on this picture alone.
 func (t Transform) apply(p codec.Image) (codec.Image, error) {
+	if p.Others != nil {
+		return t.applyToSequences(p)
+	}
 	if t.Upright && p.Orientation != 0 {
 		p = p.Upright(p.Orientation)
 	}

@@ -79,6 +79,7 @@ func overrideFlags(flags *pflag.FlagSet, o *classify.Overrides) {
 	flags.IntVar(&o.Slices.Count, "slices", 0, "how many slices of each volume are read")
 	flags.IntVar(&o.Slices.Middle, "slice-middle", 0, "the middle percentage of each volume from which they come")
 	flags.StringVar(&o.Slices.Plane, "slice-plane", "", "axial, coronal, sagittal or all")
+	flags.StringVar(&o.Slices.Sequences, "sequences", "", "what your files call the run's sequences, in the same order, as for init")
 	flags.StringSliceVar(&o.SkipDICOM, "skip-dicom", nil, "`TYPES` of DICOM files that are not read, as for init")
 	flags.StringArrayVar(&o.Series, "series", nil, "a `KIND` of DICOM series to read, as for init; may be repeated")
 	flags.StringVar(&o.AnswerFor, "answer-for", "", "what gets one answer: image, volume, study, patient, folder, or a pattern such as UNIT_slice*")

@@ -36,7 +36,7 @@ var folderFlags = []flagGroup{
 	{"The unit of privacy, if a person or object has several images", "protect unit*"},
 	{"Classes and labels", "image label* skip-label bins values separator empty uncertain other missing decimal sheet paths class*"},
 	{"Masks and boxes", "annotations kind box* unannotated unturned"},
-	{"Files to read", "train test test-table ignore skip-dicom archives follow-links slices slice-*"},
+	{"Files to read", "train test test-table ignore skip-dicom series archives follow-links slices slice-* sequences answer-for"},
 	{"Pixels", "channels window photometric background resize fill crop-margins"},
 	{"Models", "encoder base gradients method"},
 }

@@ -160,6 +160,7 @@ func layoutFlags(flags *pflag.FlagSet, y *inspect.Known) {
 	flags.IntVar(&y.Slices.Count, "slices", 0, "read this many evenly spaced slices of each volume, with the volume as the unit (data.slices.count)")
 	flags.IntVar(&y.Slices.Middle, "slice-middle", 0, "take the slices from this middle percentage of each volume (data.slices.middle; default 100)")
 	flags.StringVar(&y.Slices.Plane, "slice-plane", "", "cut NIfTI volumes and arrays in this plane: axial, coronal, sagittal, or all three (data.slices.plane; default axial, or all with --method direct)")
+	flags.StringVar(&y.Slices.Sequences, "sequences", "", "up to three aligned sequences of NIfTI volumes, which become channels: the last words of the files' names, such as flair,t1ce,t2 or 0000,0002, or places in the fourth dimension, such as 0,2; or pooled (data.slices.sequences)")
 	flags.StringArrayVar(&y.Series, "series", nil, "the `KIND` of DICOM series to read, by modality, plane and description, such as 'CT axial *soft*'; may be repeated (data.series)")
 	flags.StringSliceVar(&y.SkipDICOM, "skip-dicom", nil, "`TYPES` of DICOM files that are not read: secondary_capture, localizer, screen_save, segmentation, non_image, or none (data.skip_dicom; default: all but the type of the images)")
 	flags.StringArrayVar(&y.Classes, "class", nil, "the name of a class, in the order of the labels; may be repeated (data.class_names; default: all that are found)")

@@ -11,7 +11,7 @@ import (
 )
 
 // readingFlags say what is read and who is protected. Whoever repeats one means both values, as with --label.
-var readingFlags = []string{"image", "sheet", "train", "paths", "units", "unit-column", "unit-folder", "unit-tag", "unit-pattern", "unit-array"}
+var readingFlags = []string{"image", "sheet", "train", "paths", "sequences", "units", "unit-column", "unit-folder", "unit-tag", "unit-pattern", "unit-array"}
 
 // watchRepeats keeps a flag that takes one value from dropping an earlier one in silence.
 func watchRepeats(cmd *cobra.Command) {

@@ -25,6 +25,9 @@ type Settings struct {
 	RegionBoxes bool     `json:"region_boxes,omitempty"`
 	// Cohort is the one of the data domain that the run read. It is 0 for public images, and may be in a stored statement.
 	Cohort int `json:"cohort,omitempty"`
+	// Sequences are those of a scan that the channels hold, and Series the kinds of DICOM series that were read.
+	Sequences []string `json:"sequences,omitempty"`
+	Series    []string `json:"series,omitempty"`
 	// The others are keys of data.transform.
 	Window      string `json:"window,omitempty"`
 	Photometric string `json:"photometric,omitempty"`
@@ -61,7 +64,8 @@ and their labels. No noise was added to these settings, so **the guarantee does 
 {{end}}{{range .Labels}}    label:      {{printf "%q" .Name}} ({{.Kind}}): {{template "names" .Values}}
 {{- with .Separator}}, separated by {{printf "%q" .}}{{end}}{{with .None}}, or {{printf "%q" .}}{{end}}
 {{end}}{{if .RegionKinds}}    regions:    {{template "names" .RegionKinds}} ({{if .RegionBoxes}}boxes{{else}}masks{{end}})
-{{end}}    colour:     {{if eq .Channels 1}}grey{{else}}RGB{{end}}
+{{end}}{{with .Series}}    series:     {{template "names" .}}
+{{end}}    colour:     {{if .Sequences}}none: the channels are the sequences {{template "names" .Sequences}}{{else if eq .Channels 1}}grey{{else}}RGB{{end}}
     size:       {{.Height}}x{{.Width}} (height x width)
 {{with .Window}}    window:     {{.}}{{with $.Settings.Photometric}} ({{.}}){{end}}
 {{end}}{{with .Background}}    background: {{.}}

@@ -30,7 +30,9 @@ type DatasetCard struct {
 	Label    func(image int) int
 	Origins  Origins
 	Public   *PublicImages
-	Notes    []string // sentences about how the images were sampled
+	// Sequences are those of a scan that the channels hold; nil for pictures.
+	Sequences []string
+	Notes     []string // sentences about how the images were sampled
 	// Pipeline has sentences about the pipeline of diffusers that the folder is; nil if it is none.
 	Pipeline []string
 	// Statement is the text of the privacy statement, which the card repeats unless it is a share's. It may be empty.

@@ -52,6 +52,9 @@ type Sampled struct {
 	// PNGShades is how many shades the files of png16 have at least; a stored sampling has only the window's whole numbers.
 	PNGShades int `json:"png16_shades,omitempty"`
 
+	// Sequences are those of a scan that the channels hold. The format folder then also writes each as a grey image.
+	Sequences []string `json:"sequences,omitempty"`
+
 	// Regions are of a run with masks or boxes. Every image has the kinds that are true in WhereKinds, and lacks those that are false.
 	Regions    regions.Schema  `json:"regions,omitzero"`
 	WhereKinds map[string]bool `json:"where_kinds,omitempty"`

@@ -27,6 +27,9 @@ import (
 func outputs(s *results.Sampled) (names []string) {
 	for _, format := range s.Formats {
 		names = append(names, formatFile[format])
+		if format == FormatFolder && s.Sequences != nil {
+			names = append(names, images.SequencesFolder)
+		}
 		switch {
 		case format == FormatYOLO:
 			names = append(names, images.YOLOFile)
@@ -42,7 +45,7 @@ func outputs(s *results.Sampled) (names []string) {
 
 var (
 	// folders have a file for each image, and are merged into what is there.
-	folders = []string{imagesFolder, images.MasksFolder, images.YOLOFolder, png16Folder, dicomFolder}
+	folders = []string{imagesFolder, images.MasksFolder, images.SequencesFolder, images.YOLOFolder, png16Folder, dicomFolder}
 	// regionTables lie beside them.
 	regionTables = []string{images.BoxesCSV, images.PairsFile, images.COCOFile, images.YOLOFile}
 )

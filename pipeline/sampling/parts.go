@@ -135,6 +135,9 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 			if format == FormatFolder || needsUnrounded(format) {
 				names = append(names, formatFile[format])
 			}
+			if format == FormatFolder && f.Sequences != nil {
+				names = append(names, images.SequencesFolder)
+			}
 		}
 		for _, name := range names {
 			if err := f.joinInto(ctx, staging, name, g); err != nil {
@@ -188,6 +191,7 @@ func writeRegions(staging string, l images.Layout, s *results.Sampled) error {
 func (f *sampling) writeCard(staging string, g *sampler.Generator) error {
 	card := results.DatasetCard{Run: f.Run, TestMode: f.TestMode, Classes: f.Classes, Label: g.Class, Origins: f.Origins(), Public: f.PublicImages, Notes: append(g.Notes(), f.Conditions()...)}
 	card.Metadata, card.Regions, card.Proportional, card.Prompts = g.Metadata(), f.Regions, f.Proportional, g.Adapter.Spec.Prompts
+	card.Sequences = f.Sequences
 	if f.Sample.Unrounded {
 		card.Notes = append(card.Notes, aboutLevels(f.Sampled))
 	}
@@ -237,6 +241,8 @@ func writeImages(path string, l images.Layout, s *results.Sampled, each func(add
 		return writeGrid(path, l, s, each)
 	case png16Folder, dicomFolder:
 		w, err = createUnrounded(path, l, s)
+	case images.SequencesFolder:
+		w, err = images.CreateSequences(path, l, s.Sequences)
 	case labelsFile:
 		w, err = images.CreateLabels(path, l)
 	case rgbFile:

@@ -175,6 +175,7 @@ func differences(statements []*privacy.Statement) (sentences []string) {
 	}{
 		{"windows", "one shade may stand for different values", func(s *privacy.Settings) string { return s.Window }},
 		{"margins cut off", "their images may show different parts", func(s *privacy.Settings) string { return s.CropMargins }},
+		{"sequences", "one channel may hold different ones", func(s *privacy.Settings) string { return strings.Join(s.Sequences, ",") }},
 		{"backgrounds", "transparent pixels had different colours", func(s *privacy.Settings) string { return s.Background }},
 	} {
 		var values []string

@@ -265,7 +265,13 @@ func (m *sharedModel) plan(opts SampleOptions, dev device.Device) (*results.Samp
 		s.Formats = append([]string{FormatFolder}, s.Formats...)
 	}
 	s.Formats = slices.Compact(slices.Sorted(slices.Values(s.Formats)))
-	return s, cmp.Or(opts.checkFormats(s.Regions), opts.Shard.check(opts.Finish), m.planUnrounded(s))
+	if err := opts.checkFormats(s.Regions); err != nil {
+		return s, err
+	}
+	if err := opts.Shard.check(opts.Finish); err != nil {
+		return s, err
+	}
+	return s, m.planScans(s)
 }
 
 func bringsFolder(format string) bool {

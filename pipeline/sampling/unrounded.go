@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/dploda/dploda/internal/data/dicomfile"
 	"github.com/dploda/dploda/internal/data/images"
@@ -24,13 +25,15 @@ const (
 
 func needsUnrounded(format string) bool { return format == FormatPNG16 || format == FormatDICOM }
 
-// planUnrounded notes in s what its formats of 16 bits need, if it has any.
-func (m *sharedModel) planUnrounded(s *results.Sampled) error {
+// planScans notes in s the run's sequences, and what its formats of 16 bits need, if it has any.
+func (m *sharedModel) planScans(s *results.Sampled) error {
+	reading, err := m.declared()
+	s.Sequences = reading.Slices.ChannelNames()
 	if !slices.ContainsFunc(s.Formats, needsUnrounded) {
-		return nil
+		return nil // the other formats can do without what could not be read
 	}
 	s.Sample.Unrounded = true
-	t, err := m.transform()
+	t := reading.Transform
 	if low, high, ok := t.Window.Values(); ok && low < high {
 		s.Window, s.Inverted, s.PNGShades = []int{low, high}, t.Photometric == config.Monochrome1, pngShades
 	}
@@ -46,11 +49,15 @@ func keepLevels(s, other *results.Sampled) {
 	s.Window, s.Inverted, s.PNGShades = other.Window, other.Inverted, other.PNGShades
 }
 
-// transform returns the window as the statement declares it. A run in test mode has only its config.
-func (m *sharedModel) transform() (none config.Transform, _ error) {
+// declared returns the window and the sequences as the statement declares them. A run in test mode has only its config.
+func (m *sharedModel) declared() (config.Reading, error) {
+	var none config.Reading
 	s, err := results.ReadStatement(m.share)
 	if err == nil && s.Settings != nil {
-		return config.Transform{Window: config.Window(s.Settings.Window), Photometric: s.Settings.Photometric}, nil
+		return config.Reading{
+			Transform: config.Transform{Window: config.Window(s.Settings.Window), Photometric: s.Settings.Photometric},
+			Slices:    config.Slices{Sequences: strings.Join(s.Settings.Sequences, ",")},
+		}, nil
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return none, err
@@ -63,7 +70,7 @@ func (m *sharedModel) transform() (none config.Transform, _ error) {
 	if err != nil {
 		return none, err
 	}
-	return spec.Data.Transform, nil
+	return spec.Data.Reading(), nil
 }
 
 func levelsOf(s *results.Sampled, shades int) images.Levels {

@@ -55,6 +55,7 @@ func (o Overrides) apply(s *linearmodel.Settings) error {
 	}
 	r.Slices.Count = cmp.Or(o.Slices.Count, r.Slices.Count)
 	r.Slices.Middle = cmp.Or(o.Slices.Middle, r.Slices.Middle)
+	r.Slices.Sequences = cmp.Or(o.Slices.Sequences, r.Slices.Sequences)
 	r.Slices.Plane = cmp.Or(o.Slices.Plane, r.Slices.Plane)
 	if len(o.SkipDICOM) > 0 {
 		r.SkipDICOM = o.SkipDICOM

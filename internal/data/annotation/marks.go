@@ -16,7 +16,9 @@ import (
 // Marks are an image's annotation as its files have it.
 type Marks struct {
 	File string // the last one that was read
-	h, w int    // of the image, as the files state it; 0: they do not
+	// Slices are those of a volume that its masks have chosen, and that were read of them; nil: evenly spaced ones.
+	Slices []int
+	h, w   int // of the image, as the files state it; 0: they do not
 	// relative says that coordinates are fractions of the image's sides.
 	relative bool
 	shapes   []shape

@@ -23,6 +23,7 @@ var lossyEnding = regexp.MustCompile(`(?i)\.(jpe?g|jpe|jfif)$`)
 func (r *Reader) readMask(m *Marks, image, file string) error {
 	k := mask{lossy: lossyEnding.MatchString(file)}
 	err := r.withInput(file, func(in codec.Input) (err error) {
+		in.Only = m.Slices
 		k.slices, err = codec.UseSlices(in, r.slices, func(p codec.Image) (codec.Image, error) {
 			if k.grid, k.paletted = p.Grid(), p.Indices != nil; k.paletted && r.spec.Indexed {
 				p = codec.Image{C: 1, H: p.H, W: p.W, Pix: p.Indices, Orientation: p.Orientation}

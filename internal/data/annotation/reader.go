@@ -187,6 +187,9 @@ func (r *Reader) Read(image string) (Marks, error) {
 			return m, m.fault(conflict{found.conflict})
 		}
 	}
+	if r.slices.By == codec.ByMasks && r.spec.Format == Masks {
+		m.Slices = r.chooseSlices(l.Files)
+	}
 	for i, file := range l.Files {
 		if m.File = file; l.records != nil {
 			err = m.take(l.records[i])

@@ -31,9 +31,9 @@ func (a Array) Cut(s Slices) ([]Image, error) {
 	}
 	m := lease{volume: true}
 	defer m.release()
-	stacks, err := h.read(bufio.NewReader(bytes.NewReader(voxels)), s, &m)
+	stacks, err := h.read(bufio.NewReader(bytes.NewReader(voxels)), Input{}, s, &m)
 	if err != nil {
 		return nil, err
 	}
-	return useStacks(stacks, s, func(p Image) (Image, error) { return p, nil })
+	return useStacks(stacks, Input{}, s, func(p Image) (Image, error) { return p, nil })
 }

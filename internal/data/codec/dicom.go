@@ -60,6 +60,8 @@ func (f *dicomFile) check() error {
 	channels, bits, colours := f.number(dicomSamples), f.number(dicomAllocated), f.photometric()
 	frames, _ := strconv.Atoi(dicomText(f.facts[dicomFrames]))
 	switch {
+	case f.isSlide():
+		return errSlide
 	case f.has(dicomFloatPixels) || f.has(dicomDoublePixels):
 		return errors.New("is a DICOM file of floating-point numbers: save it with 8 or 16 bits a channel")
 	case len(f.pixels) == 0:

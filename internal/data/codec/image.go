@@ -34,6 +34,8 @@ type Image struct {
 	Partial bool
 	// Plane is the one in which the image was cut from a volume.
 	Plane Plane
+	// Others are the same slice in further sequences. A transform makes channels of all.
+	Others []Image
 
 	turned int   // the EXIF orientation that has been applied
 	slices int   // of the volume that it is cut from

@@ -14,12 +14,28 @@ type Input struct {
 	File io.Reader
 	// Header is the .hdr file of NIfTI or Analyze 7.5, if File holds the voxels alone.
 	Header []byte
+	// Volume says which one is read of a NIfTI file with a fourth dimension.
+	Volume int
+	// Only, unless nil, are the ascending indices of the slices to read, in the place of evenly spaced ones.
+	Only []int
+}
+
+// chosen returns the indices of the slices to read. Indices that were chosen for a deeper volume do not count.
+func (in Input) chosen(s Slices, depth int) []int {
+	if len(in.Only) == 0 || in.Only[len(in.Only)-1] >= depth {
+		return s.Of(depth)
+	}
+	return in.Only
 }
 
 var voxelFile = regexp.MustCompile(`^(.*)\.(img|IMG)(\.gz|\.GZ|)$`)
 
-// WithHeader adds the .hdr file that lies beside an .img file of this name, if there is one.
+// WithHeader adds the .hdr file that lies beside an .img file of this name, if there is one. It refuses a whole slide
+// before that is read.
 func (in Input) WithHeader(files fs.FS, name string) (_ Input, err error) {
+	if isSlideFile(in.File, name) {
+		return in, errSlide
+	}
 	stem, header, packed := pairOf(files, name)
 	if in.Header = header; header == nil {
 		return in, nil

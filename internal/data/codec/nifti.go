@@ -26,18 +26,21 @@ func refuseNIfTI(content []byte, m *lease) (Image, error) {
 	return Image{}, needsSlices("is " + niftiName)
 }
 
-// readNIfTI keeps the declared slices of a file's first volume, and returns a stack for each plane.
+// readNIfTI keeps the declared slices of one of a file's volumes, and returns a stack for each plane.
 func readNIfTI(file *bufio.Reader, in Input, s Slices, m *lease) ([]volume, error) {
 	h, voxels, err := openNIfTI(file, in.Header)
 	if err != nil {
 		return nil, err
 	}
-	return h.read(voxels, s, m)
+	return h.read(voxels, in, s, m)
 }
 
 // read is readNIfTI after the header.
-func (h niftiHeader) read(voxels *bufio.Reader, s Slices, m *lease) ([]volume, error) {
-	cuts, err := h.cuts(s)
+func (h niftiHeader) read(voxels *bufio.Reader, in Input, s Slices, m *lease) ([]volume, error) {
+	if in.Volume > 0 && (in.Volume >= h.volumes || h.rgb) {
+		return nil, fewVolumes(h.volumes, in.Volume)
+	}
+	cuts, err := h.cuts(in, s)
 	if err != nil {
 		return nil, err
 	}
@@ -50,15 +53,23 @@ func (h niftiHeader) read(voxels *bufio.Reader, s Slices, m *lease) ([]volume, e
 	}
 	var sum [sha256.Size]byte
 	hash := sha256.New()
-	for channel := range channels {
-		if err := h.stream(io.TeeReader(voxels, hash), cuts); err != nil {
+	for volume := range in.Volume + channels {
+		source := io.Reader(voxels)
+		if volume == 0 { // ledgers know a file by its first volume, whichever is read
+			source = io.TeeReader(voxels, hash)
+		}
+		takers := cuts
+		if volume < in.Volume {
+			takers = nil
+		}
+		if err := h.stream(source, takers); err != nil {
 			return nil, err
 		}
 		next, err := voxels.Peek(1) // reading past the end makes gzip verify its checksum
-		if err != nil && (err != io.EOF || h.series && channel < 2) {
+		if err != nil && (err != io.EOF || volume+1 < h.volumes) {
 			return nil, damage(err)
 		}
-		if channel == 0 { // ledgers know a volume by this hash
+		if volume == 0 {
 			hash.Write(next)
 			hash.Sum(sum[:0])
 		}

@@ -21,7 +21,7 @@ type niftiCut struct {
 }
 
 // cuts returns a cut for each declared plane. A single image has only its own.
-func (h niftiHeader) cuts(s Slices) ([]*niftiCut, error) {
+func (h niftiHeader) cuts(in Input, s Slices) ([]*niftiCut, error) {
 	planes := s.Planes()
 	if planes == nil {
 		return nil, fmt.Errorf("cannot be cut in the plane %q: data.slices.plane is axial, coronal, sagittal or all", s.Plane)
@@ -35,7 +35,7 @@ func (h niftiHeader) cuts(s Slices) ([]*niftiCut, error) {
 		normal := plane.normal()
 		inPlane := slices.Delete([]int{0, 1, 2}, normal, normal+1)
 		c := &niftiCut{niftiHeader: h, plane: plane, voxelAxes: axes, across: inPlane[0], down: inPlane[1]}
-		for _, i := range s.Of(c.length(normal)) {
+		for _, i := range in.chosen(s, c.length(normal)) {
 			c.wanted = append(c.wanted, c.stored(normal, i))
 		}
 		all = append(all, c)

@@ -18,6 +18,7 @@ import (
 type niftiHeader struct {
 	order            binary.ByteOrder
 	dims             [3]int
+	volumes          int  // in the file
 	series           bool // more volumes follow the first
 	rgb              bool // they are two, and the three are red, green and blue
 	unoriented       bool // neither qform nor sform is set
@@ -131,6 +132,7 @@ func openNIfTI(file *bufio.Reader, head []byte) (h niftiHeader, voxels *bufio.Re
 			components *= n
 		}
 	}
+	h.volumes = int(min(volumes, math.MaxInt32))
 	h.series = volumes > 1
 	if !valid {
 		return h, nil, errors.New("cannot be decoded (invalid NIfTI header)")

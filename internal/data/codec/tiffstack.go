@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -27,6 +28,9 @@ type tiffFile struct {
 func openTIFF(content []byte) (f tiffFile, err error) {
 	if len(content) < 8 {
 		return f, errTruncated
+	}
+	if isSlideTIFF(bytes.NewReader(content)) {
+		return f, errSlide
 	}
 	if content[2] == '+' || content[3] == '+' {
 		if content, err = fromBigTIFF(content); err != nil {

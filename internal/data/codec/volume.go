@@ -16,6 +16,22 @@ type Slices struct {
 	Count  int    `json:"count"`            // evenly spaced in each plane; a volume with fewer gives all of its own
 	Middle int    `json:"middle,omitempty"` // the percentage of the depth that they span; 0 means 100
 	Plane  string `json:"plane,omitempty"`  // of NIfTI volumes: axial (or ""), coronal, sagittal or AllPlanes
+	// By is ByMasks where each volume's own masks choose its slices. The caller then gives them as Input.Only.
+	By string `json:"by,omitempty"`
+	// Sequences names up to three aligned sequences, separated by commas, which become the channels of each slice. The
+	// caller reads them one by one.
+	Sequences string `json:"sequences,omitempty"`
+}
+
+// ByMasks is the value of Slices.By.
+const ByMasks = "masks"
+
+// WithMasks returns the slices for volumes that have masks.
+func (s Slices) WithMasks() Slices {
+	if s.Count > 0 {
+		s.By = ByMasks
+	}
+	return s
 }
 
 // A Plane is the direction in which a slice is cut. An image that does not say counts as axial.
@@ -75,6 +91,11 @@ func needsSlices(what string) error {
 	return problem.Volumes.New(what + ": say with data.slices.count (--slices N of 'dploda init') how many slices of each volume to read; the volume is then the unit")
 }
 
+// fewVolumes refuses a file that lacks a declared sequence.
+func fewVolumes(volumes, wanted int) error {
+	return problem.Sequences.Errorf("has no sequence %d, since its fourth dimension has the length %d, and sequences count from 0", wanted, volumes)
+}
+
 // UseSlices is Use for each declared slice of a volume. Any other image is one slice.
 func UseSlices[T any](in Input, s Slices, use func(Image) (T, error)) ([]T, error) {
 	if s.Count <= 0 {
@@ -87,13 +108,13 @@ func UseSlices[T any](in Input, s Slices, use func(Image) (T, error)) ([]T, erro
 	if err != nil {
 		return nil, err
 	}
-	return useStacks(stacks, s, use)
+	return useStacks(stacks, in, s, use)
 }
 
-func useStacks[T any](stacks []volume, s Slices, use func(Image) (T, error)) ([]T, error) {
+func useStacks[T any](stacks []volume, in Input, s Slices, use func(Image) (T, error)) ([]T, error) {
 	var all []T
 	for _, v := range stacks {
-		for _, i := range s.Of(v.depth) {
+		for _, i := range in.chosen(s, v.depth) {
 			p, err := v.slice(i)
 			if err != nil {
 				return nil, err
@@ -128,6 +149,8 @@ func openStacks(in Input, s Slices, m *lease) ([]volume, error) {
 		return nil, errNoImage
 	case f.Name == niftiName:
 		return readNIfTI(file, in, s, m)
+	case in.Volume > 0:
+		return nil, fewVolumes(1, in.Volume)
 	}
 	content, err := readFile(file, m)
 	if err != nil {

@@ -64,7 +64,7 @@ type Table struct {
 	NoHeader  bool   `json:"no_header,omitempty"`
 	Separator string `json:"separator,omitempty"`
 	// Match says whether a row with other folders than an image's names it all the same (name) or
-	// not (path); "": it does unless the row's folder has images. With number, leading zeros do not count either. See also Exact.
+	// not (path); "": it does unless the row's folder has images. With number, leading zeros do not count either. See also Exact and ByCase.
 	Match string `json:"match,omitempty"`
 	// Folder, in the place of Match, makes each row name a folder: 1 stands for those that the images lie in,
 	// 2 for the ones above these, and so on.
@@ -140,7 +140,15 @@ func (y Layout) Lines() (all []string) {
 		if y.Slices.Plane == codec.AllPlanes {
 			planes = " in each plane"
 		}
+		if middle := y.Slices.Middle; middle > 0 && middle < 100 {
+			planes += fmt.Sprintf(" from the middle %d %%", middle)
+		}
 		say("up to %d slices%s of each volume, which stay in one unit", y.Slices.Count, planes)
+	}
+	if names := SequenceNames(y.Slices.Sequences); len(names) > 1 {
+		say("the sequences %s as channels", Joined(Quoted(names)))
+	} else if len(names) == 1 {
+		say("only the sequence %q", names[0])
 	}
 	if len(y.Series) > 0 {
 		say("DICOM series like %s", Joined(Quoted(y.Series)))

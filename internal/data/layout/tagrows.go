@@ -25,13 +25,16 @@ const (
 // RowTags begin with the narrowest.
 var RowTags = []string{SeriesInstanceUID, StudyInstanceUID, AccessionNumber, PatientID}
 
-// NamesGroups reports whether each row names several images: those of a folder, or those with a value of a tag.
-func (t Table) NamesGroups() bool { return t.Folder > 0 || t.Tag != "" }
+// NamesGroups reports whether each row names several images: those of a folder or a case, or those with a value of a tag.
+func (t Table) NamesGroups() bool { return t.Folder > 0 || t.Tag != "" || t.Match == ByCase }
 
 // Groups indexes the images for a table that NamesGroups.
 func (t Table) Groups(dir datadir.Dir, images []string) Groups {
 	if t.Tag != "" {
 		return GroupByTag(images, ReadTags(dir, images), t.Tag)
+	}
+	if t.Match == ByCase {
+		return GroupByCase(images)
 	}
 	return GroupByFolder(images, t.Folder)
 }

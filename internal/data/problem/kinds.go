@@ -151,7 +151,9 @@ var (
 var (
 	Volumes       = kind("there are volumes or stacks: say how many slices of each are read", "slices")
 	Unstacked     = kind("some files belong to no volume or series, so all of them are read, and not a number of slices")
-	FirstVolume   = kind("some NIfTI files hold several volumes, and only the first is read")
+	FirstVolume   = kind("some NIfTI files hold several volumes, and only the first is read: say which sequences are", "sequences")
+	Sequences     = kind("the volumes come in several sequences: say which are read, and see that each case has them on one grid", "sequences")
+	WholeSlide    = kind("there are whole slides: cut them into tiles with a library such as OpenSlide, a folder for each slide")
 	Channels      = kind("there are files with channels that are not RGB: save one channel, or convert them to RGB")
 	SkippedDICOM  = kind("DICOM files such as scouts, dose pages and reports are not trained on", "skip_dicom")
 	SeriesRead    = kind("there are several kinds of DICOM series, and not all may be read", "series")

@@ -8,7 +8,7 @@ import (
 	"github.com/dploda/dploda/internal/data/layout"
 )
 
-// findGroupRows handles a table whose rows name folders or the values of a DICOM tag, instead of images.
+// findGroupRows handles a table whose rows name folders, cases or the values of a DICOM tag, instead of images.
 func (s tableSurvey) findGroupRows(f *tableFacts, m *layout.Matcher) {
 	if f.image >= 0 {
 		named := 0
@@ -23,7 +23,26 @@ func (s tableSurvey) findGroupRows(f *tableFacts, m *layout.Matcher) {
 	}
 	s.findFolderRows(f, m.Images())
 	if f.spec.Folder == 0 {
+		s.findCaseRows(f, m.Images())
 		s.findTagRows(f, m.Images())
+	}
+}
+
+// findCaseRows makes a column the table's image column if it names most files without their sequences.
+func (s tableSurvey) findCaseRows(f *tableFacts, images []string) {
+	cases := layout.GroupByCase(images)
+	most := 1
+	for column := range f.columns {
+		if given := s.known.Table.Image; given != "" && column != f.source.Column(given) {
+			continue
+		}
+		names, within := namedFolders(cases, cellsOf(f.source, column))
+		if 2*within > len(images) && len(names) > most {
+			most = len(names)
+			f.image = column
+			f.rival = -1
+			f.spec.Match = layout.ByCase
+		}
 	}
 }
 

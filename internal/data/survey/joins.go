@@ -18,7 +18,7 @@ import (
 type givenTable struct {
 	spec layout.Table
 	// named is the number of images that the table's rows name. If the rows name folders it is minus their level, if
-	// they name values of a tag it is -1, and if they name none of these it is noImages.
+	// they name other groups it is -1, and if they name none of these it is noImages.
 	named   int
 	image   int  // the column that names the images
 	counted bool // that column numbers the rows
@@ -116,7 +116,7 @@ func (s tableSurvey) readGiven(file string, m *layout.Matcher) (givenTable, erro
 		m = m.ByNumber()
 	}
 	g.spec.Image = image
-	if f.spec.Tag != "" {
+	if f.spec.NamesGroups() && f.spec.Folder == 0 {
 		g.named = -1
 	}
 	if !f.spec.NamesGroups() {

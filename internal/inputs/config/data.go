@@ -157,7 +157,8 @@ type Table struct {
 	// Separator is the character between the columns of a table without a header. By default it is a comma.
 	Separator string `yaml:"separator,omitempty"`
 	// Match says whether a row matches an image only by its whole path within the data folder (exact), by any spelling
-	// whose folders agree (path), by its file name alone (name), or also without leading zeros (number).
+	// whose folders agree (path), by its file name alone (name), or also without leading zeros (number). With case, a row names
+	// the files of all sequences, as case7 does case7_0000.nii.gz.
 	Match string `yaml:"match,omitempty"`
 	// Folder says that each row names a folder, and labels all images in it: 1 means an image's own folder, 2 the one
 	// above it, and so on.
@@ -391,7 +392,7 @@ func (d *Data) checkLayout(c *checker) {
 		c.oneOf("data.archives", d.Archives, "folders", "merge")
 	}
 	if d.Table.Match != "" {
-		c.oneOf("data.table.match", d.Table.Match, "exact", "path", "name", "number")
+		c.oneOf("data.table.match", d.Table.Match, "exact", "path", "name", "number", "case")
 	}
 	if s := d.Table.Separator; s != "" {
 		c.require("data.table.separator", d.Table.NoHeader && isSeparator(s), `is for a table with no_header: true, and one of ",", ";", "|", "\t" and " "`)

@@ -17,6 +17,9 @@ const (
 	// The learning rate lets the noise of all steps add up to about logitNoise in a logit. Beyond maxRate over the
 	// units of an average class, the descent would oscillate.
 	logitNoise, maxRate = 1.5, 7.5
+	// A model of three planes has three times the weights for the same units, and takes this instead of logitNoise.
+	// Source: cross-validation within the training and validation volumes of the two sets of tools/volumes.py.
+	logitNoiseOfPlanes = 1.0
 	// One step in so many finds the centre.
 	centreEvery = 8
 	// The rate falls to zero in the last 1/cooldown of the steps, so that oscillations die down.
@@ -129,9 +132,13 @@ func (t *training) count(sum []float32) {
 func (t *training) descend(gradient []float32) {
 	steps, left := float32(t.mechanism.Steps-t.centreSteps-1), float32(t.mechanism.Steps-int(t.step))
 	linalg.WeightedSum(t.velocity, momentum, t.velocity, 1, gradient)
+	noise := float32(logitNoise * (1 - momentum))
+	if t.ByPlane {
+		noise = logitNoiseOfPlanes * (1 - momentum)
+	}
 	first, dim := 0, len(t.Centre)
 	for _, l := range t.Labels {
-		rate := min(maxRate*float32(len(l.Values))/(t.units*t.partWeight), logitNoise*(1-momentum)/(t.sigma()*linalg.Sqrt(steps)))
+		rate := min(maxRate*float32(len(l.Values))/(t.units*t.partWeight), noise/(t.sigma()*linalg.Sqrt(steps)))
 		end := first + len(l.Values)*dim
 		linalg.AddScaled(t.Weights[first:end], rate*min(1, cooldown*left/steps), t.velocity[first:end])
 		first = end

@@ -69,6 +69,8 @@ func (r *Run) declaredPublic() *privacy.Settings {
 		ClassNames: r.Classes, Channels: image[0], Height: image[1], Width: image[2], RegionKinds: r.Regions.Kinds, RegionBoxes: r.Regions.Boxes,
 		Window: string(t.Window), Photometric: t.Photometric, Background: t.Background, Resize: t.Resize, Crop: t.Crop, CropMargins: string(t.CropMargins),
 	}
+	s.Sequences = r.Spec.Data.Slices.ChannelNames()
+	s.Series = r.Spec.Data.Series
 	if !r.Spec.Data.Public {
 		_, s.Cohort = domain.SplitCohort(r.Spec.Privacy.Domain)
 	}

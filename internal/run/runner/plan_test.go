@@ -183,7 +183,7 @@ func TestImageBytesBoundsAnArchive(t *testing.T) {
 	f, err := rundir.New(filepath.Join(t.TempDir(), "run"))
 	must(t, err)
 	defer f.Close()
-	must(t, writeImages(f, set, images.Remote{}))
+	must(t, writeImages(f, set, nil, images.Remote{}))
 	var archive bytes.Buffer
 	must(t, f.Archive(&archive, rundir.StageSample))
 	if each := archive.Len() / n; each > r.ImageBytes() {

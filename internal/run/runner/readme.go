@@ -37,6 +37,7 @@ func writeCard(w workspace, s *samples, rep *results.Report, statement *privacy.
 		Origins:      rep.Origins(),
 		Public:       rep.PublicImages,
 		Notes:        append(m.Notes(), rep.Labels.Warnings()...),
+		Sequences:    s.sequences,
 		Metadata:     m.Metadata(),
 		Regions:      w.Regions,
 		Proportional: m.Metadata() != nil,

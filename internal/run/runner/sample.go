@@ -30,6 +30,8 @@ type samples struct {
 	model *model
 	count int
 	show  func(some dataset.Dataset) // RunOptions.Drawn
+	// sequences are those of a scan that the channels hold; nil for pictures.
+	sequences []string
 	// inMemory holds the images if this process has drawn or read them; see read.
 	inMemory dataset.Dataset
 }
@@ -44,7 +46,7 @@ func sampleStage(ctx context.Context, w workspace, workers *workerPool, m *model
 	if m == nil {
 		return nil, nil
 	}
-	s := &samples{model: m, show: o.show}
+	s := &samples{model: m, show: o.show, sequences: w.Spec.Data.Slices.ChannelNames()}
 	finishing := workers.scheduler.finishing
 	err = workers.once(ctx, w, rundir.StageSample, func(ctx context.Context, d *dispatcher) error {
 		if err := checkDisk(w.Plan, w.folder, o.imageCopies, d.partial.Bytes()); err != nil && !finishing() {
@@ -90,13 +92,13 @@ func (s *samples) rewrite(folder *rundir.Folder) error {
 		return nil // Then read draws them again.
 	}
 	set := images.Annotated{Set: read, Metadata: s.model.Metadata(), Regions: s.model.Regions()}
-	return writeImages(folder, set, images.Remote{})
+	return writeImages(folder, set, s.sequences, images.Remote{})
 }
 
 // isOfImages reports whether writeImages writes the file of this name.
 func isOfImages(name string) bool {
 	top, _, _ := strings.Cut(name, "/")
-	return slices.Contains([]string{results.ArchiveFile, rundir.ImagesFolder, images.MasksFolder, images.BoxesCSV, images.PairsFile}, top)
+	return slices.Contains([]string{results.ArchiveFile, rundir.ImagesFolder, images.SequencesFolder, images.MasksFolder, images.BoxesCSV, images.PairsFile}, top)
 }
 
 func samplingClock(w workspace, workers *workerPool) (stop func()) {
@@ -117,14 +119,15 @@ func (s *samples) drawAndSave(ctx context.Context, d *dispatcher, o imageOrder) 
 	}
 	d.obs.Stage("write the images")
 	set := images.Annotated{Set: drawn, Metadata: m.Metadata(), Regions: m.Regions()}
-	if err := writeImages(d.folder, set, pngEncoders(ctx, d.workers)); err != nil {
+	if err := writeImages(d.folder, set, s.sequences, pngEncoders(ctx, d.workers)); err != nil {
 		return nil, false, err
 	}
 	return drawn, resumed, os.RemoveAll(preview)
 }
 
-func writeImages(folder *rundir.Folder, synthetic images.Set, remote images.Remote) error {
+func writeImages(folder *rundir.Folder, synthetic images.Set, sequences []string, remote images.Remote) error {
 	var g errgroup.Group
+	g.Go(func() error { return images.WriteSequences(folder.Share(images.SequencesFolder), synthetic, sequences) })
 	g.Go(func() error { return images.WriteNPZ(folder.Share(results.ArchiveFile), synthetic) })
 	g.Go(func() error { return images.WriteFolder(folder.Share(rundir.ImagesFolder), synthetic, remote) })
 	g.Go(func() error { return images.WriteRegions(folder.Share(), images.LayoutOf(synthetic)) })

@@ -35,6 +35,7 @@ class Reading(TypedDict, total=False):
     slices: int
     slice_middle: int
     slice_plane: str
+    sequences: str
     skip_dicom: str | list[str]
     series: str | list[str]
     answer_for: str

@@ -11,12 +11,13 @@ DECLARED = {"epsilon": "privacy.epsilon", "delta": "privacy.delta", "nominal_siz
 # The keys that other flags set, where those are not data.FLAG or data.transform.FLAG.
 KEYS = {"size": "image", "base": "base", "encoder": "guide.encoder",
         "table": "data.table.file", "image": "data.table.image", "label": "data.table.label", "sheet": "data.table.sheet",
-        "train": "data.split.train", "test": "data.split.test", "slices": "data.slices.count", "slice_middle": "data.slices.middle", "slice_plane": "data.slices.plane"}
+        "train": "data.split.train", "test": "data.split.test", "slices": "data.slices.count", "slice_middle": "data.slices.middle", "slice_plane": "data.slices.plane",
+        "sequences": "data.slices.sequences"}
 FOR_FOLDERS = ("table", "image", "label", "skip_label", "sheet", "paths", "ignore", "train", "test", "test_table", "split", "archives", "unit_folder", "unit_pattern", "unit_array",
                "annotations", "box_columns", "kind")
 OF_LABELS = ("bins", "values", "separator", "empty", "uncertain", "other", "missing", "decimal")  # they also take a dict by column
 REPEATED = (*OF_LABELS, "table", "label", "skip_label", "test_table", "class", "test", "ignore", "series", "classes", "annotations", "kind", "box_columns")
-JOINED = {"skip_checks": ",", "skip_dicom": ",", "crop_margins": ",", "resize": "x", "window": ".."}
+JOINED = {"skip_checks": ",", "skip_dicom": ",", "sequences": ",", "crop_margins": ",", "resize": "x", "window": ".."}
 
 ABSENT = sentinel("ABSENT")
 

@@ -45,7 +45,11 @@ func (d *draft) dataValues() dataValues {
 	if d.found.Attributes == nil { // which speak for themselves
 		reading = d.found.Lines()
 	}
-	return dataValues{Layout: d.found.Layout, Attributes: d.found.Attributes, Reading: reading, Units: d.grouping, Grouped: d.grouped(), ReadOff: d.readOff(), SkipChecks: d.skippedChecks(), Manifest: d.manifest, UnitFallback: d.UnitFallback, Protects: d.Protects, Repeat: d.rehearses(), AnswerFor: d.answerFor(), CopiesOnce: d.countsCopiesOnce()}
+	y := d.found.Layout
+	if d.settings.Data.Annotations != nil {
+		y.Slices = y.Slices.WithMasks()
+	}
+	return dataValues{Layout: y, Attributes: d.found.Attributes, Reading: reading, Units: d.grouping, Grouped: d.grouped(), ReadOff: d.readOff(), SkipChecks: d.skippedChecks(), Manifest: d.manifest, UnitFallback: d.UnitFallback, Protects: d.Protects, Repeat: d.rehearses(), AnswerFor: d.answerFor(), CopiesOnce: d.countsCopiesOnce()}
 }
 
 // countsCopiesOnce is false for an owner who overrules the check copies, and so wants every file read.

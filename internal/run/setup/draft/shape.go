@@ -154,7 +154,7 @@ func (d *draft) chooseChannels() int {
 	colour := func(t dataset.Traits) bool { return t.Colour }
 	_, _, hasUnits := d.transform.Window.Values() // which only grey files can state
 	switch {
-	case d.Channels == dataset.RGB:
+	case d.Channels == dataset.RGB, d.Channels == "" && config.Slices(d.found.Slices).ChannelNames() != nil:
 		return 3
 	case d.Channels == dataset.Grey:
 		return 1
