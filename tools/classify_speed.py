@@ -15,7 +15,7 @@ import sys
 from pathlib import Path
 
 CASES = {"100 images": ("photos", 100), "10,000 images": ("icons", 10_000), "100 volumes": ("volumes", 100)}
-SIDES = {"photos": 128, "icons": 28, "volumes": 64}
+SIDES = {"photos": 128, "icons": 16, "volumes": 64}
 TRAINED_ON = {"photos": 200, "icons": 200, "volumes": 150}
 PEER_BATCH = 64
 
