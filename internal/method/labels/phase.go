@@ -35,15 +35,18 @@ type labelsPhase struct {
 	run *phase.Run
 }
 
+// isNeeded reports whether labels are drawn for synthetic images, which a direct run does not make.
+func isNeeded(r *phase.Run) bool { return len(r.Attributes) > 0 && r.Spec.Direct == nil }
+
 func epsilonOf(r *phase.Run) float64 {
-	if len(r.Attributes) == 0 {
+	if !isNeeded(r) {
 		return 0
 	}
 	return cmp.Or(r.Spec.Labels, config.DefaultLabelStatistics()).Share * r.Spec.Privacy.Epsilon
 }
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
-	if len(r.Attributes) == 0 {
+	if !isNeeded(r) {
 		return nil, nil
 	}
 	table := attributes.Table{ClassColumn: r.Spec.JointData().Table.Label, Classes: r.Classes, Schema: r.Attributes}

@@ -58,22 +58,22 @@ func (c *Curves) Measured() bool {
 
 // Text returns the first rows that have figures, for a terminal. It is empty for nil.
 func (c *Curves) Text() string {
-	const most = 12
+	const most = 16
 	if c == nil {
 		return ""
 	}
 	const heading = "direct classifier's AUC"
 	if !c.Measured() {
-		return fmt.Sprintf(SummaryLine, heading, "too few held-out units to measure it through the noise")
+		return fmt.Sprintf(SummaryLine, heading, "too few held-out units to measure it")
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, SummaryLine, heading, "and sensitivity "+c.AtSpecificity()+", from noisy counts")
+	fmt.Fprintf(&b, SummaryLine, heading, "and sensitivity "+c.AtSpecificity())
 	measured := slices.DeleteFunc(slices.Clone(c.Rows), func(row Curve) bool { return row.AUC == nil })
 	for _, row := range measured[:min(len(measured), most)] {
 		fmt.Fprintf(&b, SummaryLine, "  "+row.Label+": "+row.Value, row.AUC.Decimal()+", "+row.Sensitivity.Percent())
 	}
 	if others := len(c.Rows) - min(len(measured), most); others > 0 {
-		fmt.Fprintf(&b, SummaryLine, fmt.Sprintf("  %d more", others), "see report.html")
+		fmt.Fprintf(&b, SummaryLine, fmt.Sprintf("  %d more", others), "are too rare to measure, or only in the JSON")
 	}
 	return b.String()
 }

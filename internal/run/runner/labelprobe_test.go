@@ -107,3 +107,48 @@ func TestLabelsWithoutAClassHaveNoAccuracy(t *testing.T) {
 		})
 	}
 }
+
+// A direct run has no synthetic images, so it draws no labels and trains no probe.
+func TestADirectRunScoresEachLabelByItsCurve(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		classes, label string
+		rows           int
+	}{{"[a, b, c]", ", label: bar", 6}, {"[images]", "", 3}} {
+		spec, o := scoredLabels(t)
+		text := fmt.Sprintf(`
+name: labels
+data:
+  kind: folder
+  nominal_size: 180
+  skip_checks: [noise]
+  class_names: %s
+  table: {file: labels.csv, image: image%s}
+  split: {train: ., test_column: part, test_values: [test]}
+  transform: {resize: [16, 16]}
+  attributes: [{column: top, kind: binary, values: ["0", "1"]}, {column: coin, kind: binary, values: ["0", "1"]}, {column: blank, kind: binary, values: ["0", "1"]}]
+direct: {kind: linear, image: [1, 16, 16], encoder: '%s'}
+privacy: {domain: tiny, epsilon: 60, delta: 1e-5}
+finetune: {batch: 180, steps: 20}
+score: {test_images: true, epsilon: 40, specificity: 0.8}
+workers: {count: 1, threads: 1}
+`, c.classes, c.label, spec.Encoder())
+		spec, err := config.ParseRun("direct.yaml", []byte(text), nil)
+		must(t, err)
+		report, err := runAfterCrashes(t, spec, o, phaseScore, 1)
+		must(t, err)
+		measured, err := exact.Measure(t.Context(), spec, finishedIn(o), nil)
+		must(t, err)
+		if len(report.Curves.Rows) != c.rows || report.Unmeasured() || len(report.Parts) != 2 {
+			t.Fatal(report.Summary("run"))
+		}
+		for i, row := range report.Curves.Rows {
+			own := measured.Curves.Rows[i].AUC
+			switch {
+			case row.Label == "blank" && row.AUC == nil && own == nil:
+			case row.AUC == nil || own.Value < row.AUC.Interval[0] || own.Value > row.AUC.Interval[1] || row.Label == "top" && row.AUC.Value < 0.8:
+				t.Errorf("%s: %s has an AUC of %v, and exactly of %v", row.Label, row.Value, row.AUC, own)
+			}
+		}
+	}
+}

@@ -16,6 +16,8 @@ import (
 	"github.com/dploda/dploda/internal/data/attributes"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs/config"
+	"github.com/dploda/dploda/internal/phase/linearmodel"
+	"github.com/dploda/dploda/internal/phase/roc"
 	"github.com/dploda/dploda/internal/phase/section"
 	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/internal/run/evaluate"
@@ -36,18 +38,21 @@ type Accuracy struct {
 	Labels *results.Labels `json:"labels,omitempty"` // a pointer keeps the type comparable
 	// Segmentation is there in a run with masks or boxes. With a single class, Scores is nil.
 	Segmentation *results.Segmentation `json:"segmentation,omitempty"`
+	// Curves is there in a direct run on the encoder's features.
+	Curves *results.Curves `json:"curves,omitempty"`
 	*results.Scores
 }
 
 // MarshalJSON leaves the accuracies out where there is no class.
 func (a Accuracy) MarshalJSON() ([]byte, error) {
-	if a.Scores == nil && (a.Labels != nil || a.Segmentation != nil) {
+	if a.Scores == nil && (a.Labels != nil || a.Segmentation != nil || a.Curves != nil) {
 		return json.Marshal(struct {
+			Curves       *results.Curves       `json:"curves,omitempty"`
 			Labels       *results.Labels       `json:"labels,omitempty"`
 			Notice       string                `json:"notice"`
 			Segmentation *results.Segmentation `json:"segmentation,omitempty"`
 			TestedOn     string                `json:"tested_on"`
-		}{a.Labels, a.Notice, a.Segmentation, a.TestedOn})
+		}{a.Curves, a.Labels, a.Notice, a.Segmentation, a.TestedOn})
 	}
 	type plain Accuracy
 	return json.Marshal(plain(a))
@@ -72,7 +77,7 @@ func Measure(ctx context.Context, spec *config.RunSpec, opts Options, obs watch.
 	}
 	a := &Accuracy{Notice: accuracyNotice, TestedOn: testedOn}
 	var labels results.Labels
-	if len(r.Attributes) > 0 {
+	if r.ScoresProbe() {
 		a.Labels = &labels
 		rows := dataset.AttributesOf(images.Dataset)
 		row := func(i int) attributes.Row { return rows(images.IDs[i]) }
@@ -86,22 +91,57 @@ func Measure(ctx context.Context, spec *config.RunSpec, opts Options, obs watch.
 			return nil, err
 		}
 	}
-	if r.Classless() {
+	if r.Classless() && !r.Spec.Direct.IsLinear() {
 		return a, nil
 	}
 	trained, err := r.openClassifier(ctx, opts.Classifier)
 	if err != nil {
 		return nil, err
 	}
-	predicted, err := trained.Predict(ctx, images)
+	ids := make([]uint32, len(images.IDs))
+	for i, id := range images.IDs {
+		ids[i] = uint32(id)
+	}
+	studies := task.Studies(trained, images.Dataset, ids)
+	answers, err := task.Ask(ctx, trained, images.Dataset, studies)
 	if err != nil {
 		return nil, err
 	}
-	a.Scores = section.NewScores(images, predicted, r.Classes)
+	if r.Spec.Direct.IsLinear() {
+		a.Curves = r.curves(images.Dataset, studies, answers)
+	}
+	if r.Classless() {
+		return a, nil
+	}
+	a.Scores = section.NewScores(dataset.FirstImages(images.Dataset, studies), task.Classes(answers), r.Classes)
 	labels = WithClassRow(r.Plan, labels, a.Scores, nil)
 	a.BalancedAccuracy, _ = a.Balanced()
 	a.MajorityClass, a.MajorityAccuracy = a.Majority()
 	return a, nil
+}
+
+// curves returns the exact AUC and sensitivity of a direct run's answers.
+func (r *finished) curves(images dataset.Dataset, studies []dataset.Study, answers []task.Answer) *results.Curves {
+	var probabilities [][][]float32
+	var truth []attributes.Row
+	further := dataset.AttributesOf(images)
+	for i, study := range studies {
+		first := int(study.Images[0])
+		var row attributes.Row
+		if len(r.Classes) > 1 {
+			row = attributes.Row{int16(images.Label(first))}
+		}
+		if len(r.Attributes) > 0 {
+			row = append(row, further(first)...)
+		}
+		truth = append(truth, row)
+		probabilities = append(probabilities, answers[i].Probabilities)
+	}
+	specificity := config.UsualSpecificity
+	if r.ScoresCurves() {
+		specificity = r.Spec.Score.Specificity
+	}
+	return roc.Exact(linearmodel.LabelsOf(&r.Run), probabilities, truth, specificity)
 }
 
 // imagesToTest prefers real images that the run did not train on.
@@ -146,6 +186,7 @@ func (a *Accuracy) Text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\nTested on %s.\n", a.Notice, a.TestedOn)
 	b.WriteString(a.Segmentation.Text())
+	b.WriteString(a.Curves.Text())
 	var labels string
 	if a.Labels != nil {
 		labels = a.Labels.Text()

@@ -20,7 +20,7 @@ func planStages(spec *config.RunSpec) (plan []plannedStage) {
 			plan = append(plan, plannedStage{name, phase, mark})
 		}
 	}
-	add(len(spec.Data.Attributes) > 0, "labels", "labels", rundir.StageFit)
+	add(len(spec.Data.Attributes) > 0 && spec.Direct == nil, "labels", "labels", rundir.StageFit)
 	add(spec.Mixture != nil, "mixture", "mixture", rundir.StageFit)
 	add(spec.Guide != nil, "guide", "guide", rundir.StageFit)
 	add(spec.Regions != nil, "regions", "regions", rundir.StageFit)
