@@ -97,6 +97,14 @@ func refuseReplica(stateDir string) error {
 	return fmt.Errorf("%s is the state folder of a cluster's coordinator, whose ledger a single process must not go on with: use the cluster, with 'dploda submit' or --cluster, or give another folder with --state", stateDir)
 }
 
+// Form begins a new cluster's ledger in a replica that has no entries.
+func (s *Store) Form() error {
+	if err := refuseTraces(s.stateDir); err != nil {
+		return err
+	}
+	return s.ledger.node.Form()
+}
+
 // Handler answers other replicas below /replica/; see blobs.Node.
 func (s *Store) Handler() http.Handler { return s.files.Handler() }
 

@@ -63,6 +63,11 @@ func refuseLost(stateDir string) error {
 	if replica.HasLog(filepath.Join(stateDir, ledgerFolder)) {
 		return nil
 	}
+	return refuseTraces(stateDir)
+}
+
+// refuseTraces is refuseLost for a folder whose log is known to have no entries.
+func refuseTraces(stateDir string) error {
 	for _, trace := range []string{"ledger/snapshots/*", "domains/*", "runs/*", "*.key"} {
 		if found, _ := filepath.Glob(filepath.Join(stateDir, filepath.FromSlash(trace))); len(found) > 0 {
 			return fmt.Errorf("the ledger's file %s is missing or empty, but not what it led to (%s): this state folder was copied in part, or the file was lost, and what was spent is not known; copy the folder whole", filepath.Join(stateDir, ledgerFolder, ledgerFile), found[0])

@@ -165,6 +165,14 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/Done"}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/form:
+    post:
+      tags: [cluster]
+      operationId: formCluster
+      summary: Begin the ledger of a new cluster, if none of its coordinators has one
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/leader/transfer:
     post:
       tags: [cluster]

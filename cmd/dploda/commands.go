@@ -52,8 +52,9 @@ func addCommands(root *cobra.Command) {
 	add(newStart(), "start mnist")
 
 	add = group(root, "Cluster administration")
-	add(newCluster(), "cluster start 10.0.0.1 --data /srv/images", "cluster join 10.0.0.1:7400 # with $DPLODA_TOKEN", "cluster invite --coordinators 0 --workers 8 --valid 24h", "cluster trial")
-	add(computing(newCoordinator()), "coordinator --identity site/c1 --state state --listen c1:7400 --init")
+	add(newCluster(), "cluster start 10.0.0.1 --data /srv/images", "cluster join 10.0.0.1:7400 # with $DPLODA_TOKEN", "cluster invite --coordinators 0 --workers 8 --valid 24h", "cluster trial",
+		"cluster form --cluster c1:7400 --identity site/ana", "cluster kubernetes --coordinators dploda-coordinator-0.dploda-coordinator:7400")
+	add(computing(newCoordinator()), "coordinator --identity site/c1 --state state --listen c1:7400 --join c2:7400,c3:7400")
 	add(computing(newWorker()), "worker --identity site/w1 --join c1:7400 --data /srv/images")
 	add(newCerts(), "certs init site --coordinators c1,c2,c3 --workers w1,w2 --operators ana", "certs issue site --role worker --name w3", "certs show site", "certs revoke site w1", "certs nats-config site")
 	add(newToken(), "token create --name w3 --valid 30m")

@@ -2,29 +2,47 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"os"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/dploda/dploda/internal/cluster"
+	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/replica"
 	"github.com/dploda/dploda/internal/run/statedir"
 	"github.com/dploda/dploda/internal/system/logs"
+)
+
+// poolVariable is the token of 'dploda token create --pool', for coordinators and for workers with --pool.
+const poolVariable = "DPLODA_POOL_TOKEN"
+
+const probesUsage = "HOST:PORT that answers /livez and /readyz with a status code alone, and so may face a network"
+
+// The limits of --election-timeout. Commands wait for a leader for leaderTimeout, and an election takes up to three times this.
+const (
+	minElection = 100 * time.Millisecond
+	maxElection = 5 * time.Second
 )
 
 func newCoordinator() *cobra.Command {
 	o := cluster.CoordinatorOptions{}
 	var testSeed uint64
 	var format logs.Format
+	var election time.Duration
 	cmd := &cobra.Command{
 		Use:   "coordinator",
 		Short: "Serve a cluster as one of its coordinators",
 		Long: `coordinator is one replica of a cluster's ledger and jobs, and a server of its
-message bus. 1, 3 or 5 of them survive the death of 0, 1 or 2. The first one of a
-new cluster begins it with --init; the others, and every one that is started again,
-name some of the rest with --join. Each reads the private images itself. One that is
+message bus. 1, 3 or 5 of them survive the death of 0, 1 or 2. Each names the others
+with --join, and 'dploda cluster form' begins a new cluster once all of them run. --init
+does so at the start instead, but again whenever the disk is lost, so keep it out of
+start-up scripts. Each coordinator reads the private images itself. One that is
 started again at other addresses tells the others; if none of them leads, because all
 were moved, see 'dploda replicas readdress --help'.
 
@@ -51,6 +69,17 @@ that are to go on there, with 'dploda submit --continue RUN'.`,
 			if len(o.NATS) > 0 && (cmd.Flags().Changed("bus") || cmd.Flags().Changed("routes")) {
 				return terminal.Usage(errors.New("--bus and --routes are for a coordinator's own message bus, which --nats is in the place of; leave them out"))
 			}
+			if election < minElection || election > maxElection {
+				return terminal.Usage(fmt.Errorf("--election-timeout must be between %v and %v", minElection, maxElection))
+			}
+			o.Timings = replica.TimingsFor(election)
+			if text := os.Getenv(poolVariable); text != "" {
+				token, err := api.ParseToken(strings.TrimSpace(text))
+				if err != nil {
+					return terminal.Usage(fmt.Errorf("%s: %w", poolVariable, err))
+				}
+				o.Pool = &token
+			}
 			o.TestSeed = given(cmd, "test-seed", &testSeed)
 			o.Log = format.New(os.Stderr)
 			return cluster.ServeCoordinator(cmd.Context(), o)
@@ -72,6 +101,9 @@ that are to go on there, with 'dploda submit --continue RUN'.`,
 	flags.StringVar(&o.Link, "link", cluster.LinkNATS, "what partial sums travel over from worker to worker: nats, the message bus, or direct, TCP to the workers' --ring-listen")
 	privateFolders(flags, &o.Data)
 	flags.StringVar(&o.Admin, "admin", cluster.CoordinatorAdmin, "HOST:PORT of health, metrics and profiles, or off")
+	flags.StringVar(&o.Probes, "probes", "", probesUsage)
+	flags.DurationVar(&election, "election-timeout", 500*time.Millisecond,
+		"how long the leader may be silent before another is elected; longer suits busy machines")
 	logFormat(flags, &format, "the log")
 	flags.Uint64Var(&testSeed, "test-seed", 0, "carry every job out reproducibly and NOT privately; only for public data")
 	return cmd

@@ -180,6 +180,10 @@ func stopAndResume(t *testing.T, out string, command []string, want model) {
 		}
 		p := start(t, command...)
 		p.until(func() bool { return released(steps).now(out) })
+		if signal == syscall.SIGTERM { // twice, as under Slurm
+			_ = p.cmd.Process.Signal(signal)
+			time.Sleep(5 * time.Millisecond)
+		}
 		code := p.strike(signal)
 		message := "stopped; the same command goes on from the last checkpoint in " + out + "\n"
 		if code != exitStopped || !strings.HasSuffix(p.stderr.String(), message) || p.stdout.String() != "" {

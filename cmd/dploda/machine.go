@@ -21,7 +21,8 @@ import (
 
 func newCluster() *cobra.Command {
 	return parent("cluster", "Start a cluster with one command a machine, or try one on this machine",
-		computing(newClusterStart()), computing(newClusterJoin()), newClusterInvite(), newClusterTrial())
+		computing(newClusterStart()), computing(newClusterJoin()), newClusterInvite(), newClusterTrial(),
+		newClusterForm(), newClusterKubernetes())
 }
 
 // machineFlags are the flags of `cluster start` and `cluster join`.

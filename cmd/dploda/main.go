@@ -40,6 +40,20 @@ func collectRarelyAtFirst() {
 	time.AfterFunc(2*time.Second, func() { runtime.KeepAlive(ballast) })
 }
 
+// echoTime is how long after the first signal a SIGTERM counts as the same one.
+const echoTime = 2 * time.Second
+
+// ignoreEchoes keeps a SIGTERM that arrives twice from ending the program before its checkpoint. Slurm
+// signals every process of a job, and wrappers pass their own signal on.
+func ignoreEchoes(stopping context.Context) {
+	echoes := make(chan os.Signal, 1)
+	signal.Notify(echoes, syscall.SIGTERM)
+	context.AfterFunc(stopping, func() {
+		time.Sleep(echoTime)
+		signal.Stop(echoes)
+	})
+}
+
 func main() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(forecast.GarbagePercent)
@@ -48,6 +62,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// A second signal ends the program at once: no moment is a wrong one.
 	context.AfterFunc(ctx, stop)
+	ignoreEchoes(ctx)
 	onHangUp(stop)
 	if err := safeguard.Process(); err != nil {
 		fmt.Fprintln(os.Stderr, "dploda: warning:", err)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/format/terminal"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 func newToken() *cobra.Command {
@@ -23,7 +25,7 @@ func newTokenCreate() *cobra.Command {
 	var f clusterFlags
 	var name string
 	var valid time.Duration
-	var samplingOnly bool
+	var samplingOnly, pool bool
 	var count int
 	cmd := &cobra.Command{
 		Use:   "create",
@@ -33,9 +35,15 @@ secret until then: whoever has it can join, and read the jobs' settings, bases a
 parameters. To work on a private job, the worker must also prove that it holds the images.
 
 --sampling-only is for machines that may not see the images. Such a worker gets released
-files alone: it draws synthetic images and computes 'dploda retrain'. Nobody checks what it draws.`,
+files alone: it draws synthetic images and computes 'dploda retrain'. Nobody checks what it draws.
+
+--pool prints a token for any number of workers, such as an autoscaler's. It is valid while the
+coordinators run with it in DPLODA_POOL_TOKEN. Give the workers the same variable, and --pool.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if pool {
+				return showPoolToken(cmd, &f)
+			}
 			if valid < time.Second {
 				return terminal.Usage(errors.New("--valid must be a second or more, such as 1h"))
 			}
@@ -78,5 +86,21 @@ files alone: it draws synthetic images and computes 'dploda retrain'. Nobody che
 	cmd.Flags().DurationVar(&valid, "valid", time.Hour, "how long it is good")
 	cmd.Flags().BoolVar(&samplingOnly, "sampling-only", false, "admit a worker that gets released files and nothing else")
 	cmd.Flags().IntVar(&count, "count", 1, "how many tokens to print, one for each worker")
+	cmd.Flags().BoolVar(&pool, "pool", false, "print a token for any number of workers, without asking the cluster")
 	return cmd
+}
+
+func showPoolToken(cmd *cobra.Command, f *clusterFlags) error {
+	if slices.ContainsFunc([]string{"name", "valid", "sampling-only", "count"}, cmd.Flags().Changed) {
+		return terminal.Usage(errors.New("--pool takes none of --name, --valid, --sampling-only and --count"))
+	}
+	if f.identity == "" {
+		return terminal.Usage(errors.New("--identity is missing: give the folder of a certificate of the cluster"))
+	}
+	id, err := certs.Load(f.identity)
+	if err != nil {
+		return terminal.Usage(fmt.Errorf("--identity: %w", err))
+	}
+	token := api.NewToken(id.AuthorityKey()).Reveal()
+	return f.show(cmd, map[string]string{"token": token}, token+"\n")
 }

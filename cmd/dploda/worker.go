@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -18,6 +19,7 @@ import (
 func newWorker() *cobra.Command {
 	o := cluster.WorkerOptions{}
 	var identity, token, name string
+	var pool bool
 	var format logs.Format
 	cmd := &cobra.Command{
 		Use:   "worker",
@@ -43,11 +45,22 @@ needs no images and gets released files alone.`,
 			if !cmd.Flags().Changed("token") { // not the flag's default, which the help would print
 				token = os.Getenv("DPLODA_TOKEN")
 			}
+			if pool {
+				token = strings.TrimSpace(os.Getenv(poolVariable))
+				if token == "" {
+					return terminal.Usage(errors.New("--pool needs the token of 'dploda token create --pool' in " + poolVariable))
+				}
+			}
+			enrolment := cluster.Enrolment{Folder: identity, Token: token, Name: name, Join: o.Join, Pool: pool, Log: o.Log}
 			var err error
-			if o.Identity, err = cluster.WorkerIdentity(cmd.Context(), cluster.Enrolment{Folder: identity, Token: token, Name: name, Join: o.Join}); err != nil {
+			o.Identity, err = cluster.WorkerIdentity(cmd.Context(), enrolment)
+			if pool && cmd.Context().Err() != nil { // a service that is stopped while it waits
+				return nil
+			}
+			if err != nil {
 				return terminal.Usage(err)
 			}
-			if name != "" && name != o.Identity.Name {
+			if name != "" && !pool && name != o.Identity.Name {
 				output{}.unused(cmd, "the certificate in "+identity+" is of worker "+o.Identity.Name, "name")
 			}
 			return cluster.ServeWorker(cmd.Context(), o)
@@ -57,11 +70,13 @@ needs no images and gets released files alone.`,
 	flags.StringSliceVar(&o.Join, "join", nil, "HOST:PORT of coordinators, tried in turn")
 	flags.StringVar(&identity, "identity", os.Getenv("DPLODA_IDENTITY"), "folder of this worker's certificate and key; with --token it is made (default $DPLODA_IDENTITY)")
 	flags.StringVar(&token, "token", "", "join with this one-time token (default $DPLODA_TOKEN)")
-	flags.StringVar(&name, "name", "", "with --token: the worker's name (default: the machine's)")
+	flags.StringVar(&name, "name", "", "with --token or --pool: the worker's name (default: the machine's)")
+	flags.BoolVar(&pool, "pool", false, "join with the pool's token, as pool-NAME, and wait for the cluster if necessary")
 	workerFlags(flags, &o)
 	flags.StringVar(&o.RingListen, "ring-listen", "", "HOST:PORT where other workers connect straight to this one; needed where the coordinators have --link direct")
 	flags.StringVar(&o.RingAdvertise, "ring-advertise", "", "HOST:PORT by which other workers reach --ring-listen, where it is mapped (default: itself)")
 	flags.StringVar(&o.Admin, "admin", cluster.WorkerAdmin, "HOST:PORT of health, metrics and profiles, or off")
+	flags.StringVar(&o.Probes, "probes", "", probesUsage)
 	logFormat(flags, &format, "the log")
 	return cmd
 }

@@ -43,6 +43,8 @@ const (
 type adminPort struct {
 	*member
 	address    string
+	probesAt   string // the address of the port for probes, or ""
+	rivals     *rivals
 	dir        stateFolder
 	membership *membership
 	bus        *messageBus
@@ -65,6 +67,10 @@ func (a *adminPort) serve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	probes, err := admin.ListenForProbes(a.probesAt, health)
+	if err != nil {
+		return errors.Join(err, server.Close(ctx))
+	}
 	loop := health.Loop("state", loopDeadline)
 	defer loop.End()
 	var probing sync.WaitGroup
@@ -77,7 +83,7 @@ func (a *adminPort) serve(ctx context.Context) error {
 	}
 	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), adminClose)
 	defer cancel()
-	if err := server.Close(end); err != nil {
+	if err := errors.Join(server.Close(end), probes.Close(end)); err != nil {
 		a.log.Warn("the admin port did not close in order", "cause", err)
 	}
 	return nil
@@ -87,6 +93,7 @@ func (a *adminPort) serve(ctx context.Context) error {
 func (a *adminPort) addChecks(h *admin.Health) {
 	h.Check("member", a.membership.checkMember)
 	h.Check("leader", a.checkLeader)
+	h.Check("one ledger", a.rivals.check)
 	h.Check("certificate", unexpired(a.id))
 	h.Check("ledger", a.store.Node().Trouble)
 	h.Check("log", a.health.checkLog)
@@ -211,6 +218,10 @@ func (a *adminPort) measureJobs(c *admin.Coordinator, view jobs.View) {
 		a.checkpoint = j.Checkpoints[n-1]
 		c.CheckpointAt = time.Now()
 	}
+	c.WorkWaiting = len(view.Queue)
+	if view.Running != (jobs.ID{}) {
+		c.WorkWaiting++
+	}
 	clear(c.Jobs[:])
 	for _, j := range view.Jobs {
 		c.CountJob(string(j.State))
@@ -250,6 +261,10 @@ func serveWorkerAdmin(ctx context.Context, o WorkerOptions, health *admin.Health
 	if err != nil {
 		return err
 	}
+	probes, err := admin.ListenForProbes(o.Probes, health)
+	if err != nil {
+		return errors.Join(err, server.Close(ctx))
+	}
 	for ctx.Err() == nil {
 		metrics.Worker(func(w *admin.Worker) {
 			w.Connected, w.Phase, w.Expires = state.connected.Load(), state.phase(), o.Identity.Expires()
@@ -258,5 +273,5 @@ func serveWorkerAdmin(ctx context.Context, o WorkerOptions, health *admin.Health
 	}
 	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), adminClose)
 	defer cancel()
-	return server.Close(end)
+	return errors.Join(server.Close(end), probes.Close(end))
 }

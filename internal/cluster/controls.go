@@ -16,6 +16,7 @@ import (
 type controls struct {
 	*member
 	progress *progressBoard
+	rivals   *rivals
 }
 
 // View implements api.Cluster.
@@ -39,6 +40,9 @@ func (c *controls) Propose(ctx context.Context, e jobs.Entry) error {
 	}
 	switch e.(type) {
 	case jobs.Submit, jobs.Resubmit, jobs.Allow: // the previous release may read even a config otherwise
+		if err := c.rivals.refuse(); err != nil {
+			return err
+		}
 		if err := c.asLeader(ctx, c.store.RequireLogVersion); err != nil {
 			return err
 		}
@@ -48,6 +52,9 @@ func (c *controls) Propose(ctx context.Context, e jobs.Entry) error {
 
 // Register implements api.Cluster. The domain's limits are computed here, and not by the client.
 func (c *controls) Register(ctx context.Context, d api.NewDomain) error {
+	if err := c.rivals.refuse(); err != nil {
+		return err
+	}
 	spec := statedir.DomainSpec(d)
 	return c.asLeader(ctx, func() error {
 		if spec.IsRegistered(c.store.View()) {
@@ -63,6 +70,9 @@ func (c *controls) Register(ctx context.Context, d api.NewDomain) error {
 
 // Revise implements api.Cluster.
 func (c *controls) Revise(ctx context.Context, name string, r api.Revision) error {
+	if err := c.rivals.refuse(); err != nil {
+		return err
+	}
 	revision := statedir.Revision{Domain: name, Epsilon: r.Epsilon, Reason: r.Reason}
 	return c.asLeader(ctx, func() error {
 		if revision.IsLast(c.store.View()) {

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator"
+	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/replica"
@@ -42,11 +43,13 @@ type CoordinatorOptions struct {
 	AdvertisePorts []string
 	// NATS are the URLs of the site's own NATS servers, in place of Bus and Routes;
 	// the same for every coordinator. Empty: each coordinator has a server.
-	NATS  []string
-	Link  string         // what the ring's chunks travel over: LinkNATS, also if empty, or LinkDirect
-	Admin string         // HOST:PORT of health, metrics and profiles, or off
-	Data  inputs.Folders // of the private images, in place of the jobs' own
-	Init  bool           // begin a new cluster
+	NATS   []string
+	Link   string         // what the ring's chunks travel over: LinkNATS, also if empty, or LinkDirect
+	Admin  string         // HOST:PORT of health, metrics and profiles, or off
+	Probes string         // HOST:PORT of liveness and readiness alone; empty: none
+	Pool   *api.Token     // admits any number of workers; may be nil
+	Data   inputs.Folders // of the private images, in place of the jobs' own
+	Init   bool           // begin a new cluster
 	// FromSite is the state folder of a site without a cluster, whose ledger the new
 	// cluster goes on with; empty: a new ledger. FromRuns are the folders of its runs
 	// that are to go on, too.
@@ -78,6 +81,9 @@ func ServeCoordinator(ctx context.Context, o CoordinatorOptions) error {
 	enroller, err := certs.LoadEnroller(o.Identity)
 	if err != nil {
 		o.Log.Info("this coordinator cannot admit workers by token", "cause", err)
+	}
+	if o.Pool != nil && !id.AuthorityKey().Equal(o.Pool.Authority) {
+		return errors.New("the pool's token is of another cluster: make one with 'dploda token create --pool'")
 	}
 	if err := checkLink(o.Link); err != nil {
 		return err

@@ -22,24 +22,32 @@ type dataWatch struct {
 
 	mu      sync.Mutex
 	lacking error // at the last look
+	unready error // the same, but for empty folders that no job needs
 }
 
 // look checks the folders of --data, and those of the jobs that run or wait.
 func (w *dataWatch) look() {
-	folders := slices.Collect(maps.Values(w.folders))
+	var needed []string
 	for _, j := range w.store.Jobs().Jobs {
 		if !j.State.Ended() {
-			folders = append(folders, w.folderOf(j))
+			needed = append(needed, w.folderOf(j))
 		}
 	}
+	folders := slices.Concat(needed, slices.Collect(maps.Values(w.folders)))
 	slices.Sort(folders)
-	var errs []error
+	var lacking, unready []error
 	for _, folder := range slices.Compact(folders) {
-		errs = append(errs, unreadable(folder))
+		err := unreadable(folder)
+		lacking = append(lacking, err)
+		// A new installation gets its images after it has become ready.
+		if slices.Contains(needed, folder) || !errors.Is(err, errEmptyFolder) {
+			unready = append(unready, err)
+		}
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.lacking = errors.Join(errs...)
+	w.lacking = errors.Join(lacking...)
+	w.unready = errors.Join(unready...)
 }
 
 // missing returns what the last look did not find.
@@ -55,7 +63,9 @@ func (w *dataWatch) check() error {
 	if own.Lacks != "" && !w.store.Jobs().Over(own.Job) {
 		return fmt.Errorf("job %s cannot be carried out here: %s", own.Job.Short(), own.Lacks)
 	}
-	return w.missing()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.unready
 }
 
 // folderOf returns the folder of a job's images, or "". A faulty config is reported when the job runs.
@@ -69,6 +79,8 @@ func (w *dataWatch) folderOf(j jobs.Job) (folder string) {
 	}
 	return folder
 }
+
+var errEmptyFolder = errors.New("is empty: is it mounted?")
 
 // unreadable returns why a path can hold no images. An empty folder is most often a volume that is not mounted.
 func unreadable(path string) error {
@@ -87,7 +99,7 @@ func unreadable(path string) error {
 	}
 	defer f.Close()
 	if _, err := f.Readdirnames(1); errors.Is(err, io.EOF) {
-		return fmt.Errorf("the data folder %s is empty: is it mounted?", path)
+		return fmt.Errorf("the data folder %s %w", path, errEmptyFolder)
 	}
 	return nil
 }

@@ -26,6 +26,7 @@ type gate struct {
 	*member
 	authority string           // the authority's folder, if this machine may hold it
 	enroller  *certs.Authority // signs the keys of workers that join by token; may be nil
+	pool      *api.Token       // admits any number of workers; may be nil
 
 	admitting  sync.Mutex    // one machine at a time
 	violations atomic.Uint64 // of the bus's permissions, seen here

@@ -198,5 +198,6 @@ func (m *membership) explainNoLeader(err error) error {
 		return err
 	}
 	return fmt.Errorf("%w. This one's state folder is empty: it joins once a majority of the coordinators runs "+
-		"that have the ledger. If too few of these have kept their disks, %s", err, restoreHelps)
+		"that have the ledger. If too few of these have kept their disks, %s. "+
+		"If the cluster is new, 'dploda cluster form' begins its ledger", err, restoreHelps)
 }

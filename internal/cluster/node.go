@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/replica/jobs"
@@ -21,6 +23,7 @@ type node struct {
 	*member
 
 	membership *membership    // which coordinators there are
+	rivals     *rivals        // whether one of them has another ledger
 	gate       *gate          // which machines may join
 	bus        *messageBus    // this coordinator's server for the workers
 	fleets     *fleets        // the workers, while it leads
@@ -49,14 +52,15 @@ func newNode(m *member, o CoordinatorOptions, enroller *certs.Authority) *node {
 	data := &dataWatch{store: m.store, folders: o.Data, attempt: attempt}
 
 	n.membership = &membership{member: m, founds: o.Init, seeds: o.Join}
-	n.gate = &gate{member: m, authority: o.authority, enroller: enroller}
+	n.rivals = &rivals{member: m, seeds: o.Join, found: map[raft.ServerAddress]rival{}}
+	n.gate = &gate{member: m, authority: o.authority, enroller: enroller, pool: o.Pool}
 	n.logs = &jobLogs{member: m, dir: n.dir}
 	n.progress = &progressBoard{member: m}
 	n.health = &health{store: m.store, dir: n.dir}
 	n.secrets = &secretKeeper{member: m}
 	n.archives = &archives{member: m, obstacle: obstacle}
 	n.bases = &baseStore{member: m, dir: n.dir, obstacle: obstacle}
-	n.controls = &controls{member: m, progress: n.progress}
+	n.controls = &controls{member: m, progress: n.progress, rivals: n.rivals}
 	n.succession = &succession{member: m, attempt: attempt, progress: n.progress}
 
 	n.bus = &messageBus{member: m, listen: o.Bus, routes: o.Routes, external: o.NATS, alarm: n.gate.alarm}
@@ -74,13 +78,13 @@ func newNode(m *member, o CoordinatorOptions, enroller *certs.Authority) *node {
 	}
 	n.scheduler = &scheduler{
 		member: m, dir: n.dir, launch: n.launcher.launch, sweepBases: n.bases.sweep, data: data,
-		bus: n.bus, fleets: n.fleets, progress: n.progress, attempt: attempt, obstacle: obstacle,
+		bus: n.bus, fleets: n.fleets, progress: n.progress, attempt: attempt, obstacle: obstacle, rivals: n.rivals,
 	}
 
 	n.reporter = &reporter{
 		member: m, machine: o.authority != "", membership: n.membership, bus: n.bus, fleets: n.fleets,
 		progress: n.progress, health: n.health, data: data, secrets: n.secrets, succession: n.succession,
-		attempt: attempt, obstacle: obstacle,
+		attempt: attempt, obstacle: obstacle, rivals: n.rivals,
 	}
 	n.pages = &pages{
 		store: m.store, cluster: m.id.Cluster, dir: n.dir, testMode: o.TestSeed != nil,
@@ -88,7 +92,7 @@ func newNode(m *member, o CoordinatorOptions, enroller *certs.Authority) *node {
 	}
 	n.admin = &adminPort{
 		member: m, address: o.Admin, dir: n.dir, membership: n.membership, bus: n.bus, fleets: n.fleets,
-		progress: n.progress, health: n.health, data: data,
+		progress: n.progress, health: n.health, data: data, rivals: n.rivals, probesAt: o.Probes,
 		violations: &n.gate.violations, minWorkers: &n.launcher.minWorkers,
 	}
 	return n
@@ -117,6 +121,8 @@ func (n *node) handler() http.Handler {
 		From:           peer.From,
 		Refuse:         n.gate.refuseReplaced,
 		Admit:          n.gate.admit,
+		Form:           n.membership.form,
+		Pool:           n.gate.pool,
 		FinishSampling: n.controls.finishSampling,
 		EndedEarly:     func(id jobs.ID) bool { return endedEarly(n.store.Jobs(), id) },
 		CheckImages:    n.images.poll,
@@ -147,6 +153,7 @@ func (n *node) run(ctx context.Context) error {
 	group.Go(func() { _ = n.port.Serve(n.handler()) })
 	start("admin port", n.admin.serve)
 	start("membership", n.membership.watch)
+	start("looking for other ledgers", n.rivals.watch)
 	start("checking images", n.images.serve)
 	if n.membership.join(ctx) != nil {
 		return failure(ctx)

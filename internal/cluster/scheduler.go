@@ -41,6 +41,7 @@ type scheduler struct {
 	progress   *progressBoard
 	attempt    *attempt
 	obstacle   *obstacle
+	rivals     *rivals
 
 	// forgiven is how many attempts at the running job may still fail without ending it.
 	forgiven int
@@ -86,6 +87,9 @@ func (s *scheduler) run(ctx context.Context) error {
 
 // beginNext begins the first job of the queue. A run has its job's id in the ledger.
 func (s *scheduler) beginNext(view jobs.View) error {
+	if s.rivals.check() != nil { // the status says more
+		return errors.New("there are two ledgers")
+	}
 	j, _ := view.Job(view.Queue[0])
 	if !j.Begun { // a coordinator of the previous release may be unable to go on with what this one begins
 		if err := s.store.RequireLogVersion(); err != nil {

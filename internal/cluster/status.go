@@ -36,6 +36,7 @@ type reporter struct {
 	succession *succession
 	attempt    *attempt
 	obstacle   *obstacle
+	rivals     *rivals
 }
 
 // Status implements api.Cluster.
@@ -159,6 +160,9 @@ func (r *reporter) ownNotes() (notes []string) {
 		if err != nil {
 			notes = append(notes, fmt.Sprintf("coordinator %s %s: %s", r.id.Name, trouble, sentence(err)))
 		}
+	}
+	if err := r.rivals.check(); err != nil {
+		notes = append(notes, err.Error())
 	}
 	if err := r.membership.majorityLost(); err != nil {
 		notes = append(notes, err.Error())

@@ -38,6 +38,7 @@ type WorkerOptions struct {
 	// between them maps addresses; empty: there.
 	RingListen, RingAdvertise string
 	Admin                     string // HOST:PORT of health, metrics and profiles, or off
+	Probes                    string // HOST:PORT of liveness and readiness alone; empty: none
 	Log                       *slog.Logger
 
 	beside *ownCoordinator // nil if the process has none

@@ -24,6 +24,8 @@ type contacts struct {
 
 	mu   sync.Mutex
 	last map[raft.ServerID]contact
+	// stranger is the address of the last leader of another log that sent entries.
+	stranger raft.ServerAddress
 }
 
 type contact struct {
@@ -64,6 +66,12 @@ func (c *contacts) askedBy(id raft.ServerID) {
 	last := c.last[id]
 	last.asked = time.Now()
 	c.last[id] = last
+}
+
+func (c *contacts) noteStranger(address raft.ServerAddress) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.stranger = address
 }
 
 func newContacts(id raft.ServerID, t *raft.NetworkTransport, trouble func() error, hangs func() bool) *contacts {
@@ -136,6 +144,7 @@ func (c *contacts) vet(rpc raft.RPC) error {
 		// One that catches up knows the servers of an earlier time only. A log that this
 		// replica began itself, and nobody joined, is another one.
 		if i < 0 && len(servers) == 1 && servers[0].ID == c.id {
+			c.noteStranger(address)
 			return fmt.Errorf("replica %s leads another log than this replica has, which does not know it: to make this replica one of that cluster, stop it and start it with a new --state, with --join and without --init, and keep the old folder: it may hold what was spent"+InMachineFolder, id)
 		}
 	}

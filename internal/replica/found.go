@@ -45,3 +45,14 @@ func Found(dir string, id raft.ServerID, address raft.ServerAddress, entries [][
 	}
 	return nil
 }
+
+// Form begins a log in a running replica, which becomes its only voter. It fails if the replica has
+// entries or a term.
+func (n *Node) Form() error {
+	voters := raft.Configuration{Servers: []raft.Server{{ID: n.id, Address: n.transport.LocalAddr()}}}
+	err := n.raft.BootstrapCluster(voters).Error()
+	if errors.Is(err, raft.ErrCantBootstrap) {
+		return fmt.Errorf("coordinator %s has a ledger, or has heard from a cluster that has one", Name(n.id))
+	}
+	return err
+}

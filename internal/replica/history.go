@@ -50,3 +50,13 @@ func (n *Node) Forgotten() (voters []Server, lasting bool) {
 	}
 	return voters, len(voters) > 0 && all-len(voters) < all/2+1
 }
+
+// Stranger returns the address of the last leader of another log that has sent entries to this replica, or "".
+func (n *Node) Stranger() raft.ServerAddress {
+	if n.contacts == nil {
+		return ""
+	}
+	n.contacts.mu.Lock()
+	defer n.contacts.mu.Unlock()
+	return n.contacts.stranger
+}

@@ -24,6 +24,11 @@ type Timings struct {
 	Lease     time.Duration // how long a leader goes on without a quorum; at most Heartbeat
 }
 
+// TimingsFor returns the timings with this heartbeat, in the proportions of the recommended ones. 0 gives those.
+func TimingsFor(heartbeat time.Duration) Timings {
+	return Timings{Heartbeat: heartbeat, Lease: heartbeat * 4 / 5}
+}
+
 const (
 	defaultHeartbeat = 500 * time.Millisecond
 	defaultLease     = 400 * time.Millisecond

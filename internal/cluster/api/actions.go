@@ -23,6 +23,10 @@ func (s Status) Actions() (todo []string) {
 	}
 	majority := len(s.Replicas)/2 + 1
 	switch {
+	case len(s.Replicas) == 0 && s.Leader == "":
+		todo = append(todo, fmt.Sprintf("coordinator %s has no ledger, and waits for those that have it. "+
+			"If this cluster is new, 'dploda cluster form' begins one; "+
+			"if it has lost all its disks, see 'dploda checkpoint restore --help'", s.Replica))
 	case s.Leader == "":
 		todo = append(todo, fmt.Sprintf("nobody leads, so nothing can go on: %d of the %d replicas must run and reach each other; if they were moved to other addresses, see 'dploda replicas readdress --help'", majority, len(s.Replicas)))
 	case known && heard == majority && len(s.Replicas) > 2:

@@ -248,6 +248,13 @@ func (h *handler) join(r *http.Request, _ certs.Peer, q JoinRequest) (any, error
 		return nil, badRequest("a worker's key has %d bytes, not %d", ed25519.PublicKeySize, len(q.Key))
 	}
 	e := jobs.UseToken{Token: TokenHash(q.Secret), Worker: q.Worker, Key: jobs.Hash(q.Key), Time: h.Now().Unix()}
+	if h.isPoolToken(q.Secret) {
+		var err error
+		e.Token, err = h.poolEntry(r, q)
+		if err != nil {
+			return nil, err
+		}
+	}
 	// Anybody may ask: what the leader does not know as a token costs no entry in the
 	// log, which is on every replica's disk.
 	if s := h.Cluster.Status(); s.Leader == s.Replica && !h.Cluster.View().KnowsToken(e.Token) {

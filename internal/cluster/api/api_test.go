@@ -75,6 +75,7 @@ func newSite(t *testing.T, replicas int) *site {
 		}
 		h := NewHandler(Options{
 			Cluster: f, From: peer.From, Page: f.page, Admit: s.admit, Now: func() time.Time { return s.now },
+			Form:     func(context.Context) error { return nil },
 			SiteKeys: fakeKeys{}, FinishSampling: func(context.Context, jobs.ID) error { return nil },
 			CheckImages: func(context.Context, ImageCheckRequest) (ImageCheck, error) {
 				return ImageCheck{Done: true, Nodes: []NodeImages{{Name: "c1", Role: "coordinator", State: ImagesPresent}}}, nil

@@ -43,6 +43,10 @@ type Options struct {
 	Refuse func(certs.Peer) error
 	// Admit answers a machine that joins by an invitation.
 	Admit func(certs.Application) (certs.Admission, error)
+	// Form begins a new cluster's ledger.
+	Form func(context.Context) error
+	// Pool is the token that admits any number of workers; it may be nil.
+	Pool *Token
 	// SiteKeys serves the keys of joint runs.
 	SiteKeys SiteKeys
 	// FinishSampling ends a job's sampling early.
@@ -98,6 +102,7 @@ func NewHandler(o Options) http.Handler {
 		"POST /v1/jobs/{job}/finish":             {operators, h.finishSampling},
 		"GET /v1/jobs/{job}/files":               {operators, h.files},
 		"GET /v1/status":                         {inside, h.status},
+		"POST /v1/form":                          {inside, h.form},
 		"POST /v1/tokens":                        {inside, withBody(h.token)},
 		"POST /v1/workers/{name}/evict":          {inside, h.evict},
 		"POST /v1/workers/{name}/admit":          {operators, h.readmit},

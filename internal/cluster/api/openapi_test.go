@@ -256,6 +256,7 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		{operator, "POST /v1/joint-runs/{run}/key", jobs.ID{7}.String(), nil},
 		{operator, "POST /v1/joint-runs/{run}/withdrawal", jobs.ID{7}.String(), WithdrawalRequest{roster, jobs.Hash{1}.String()}},
 		{c2, "POST /v1/joint-runs/{run}/allow", jobs.ID{7}.String(), AllowRequest{"ws://relay:7500", roster}},
+		{operator, "POST /v1/form", "", nil},
 		{operator, "POST /v1/leader/transfer", "", TransferRequest{}},
 		{operator, "POST /v1/domains", "", NewDomain{Name: "d", Epsilon: 1, Delta: 1e-5, Unit: "image", Adjacency: "add-remove"}},
 		{operator, "POST /v1/domains/{name}", "d", Revision{Epsilon: 2, Reason: "more"}},

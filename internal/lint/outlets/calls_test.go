@@ -20,6 +20,13 @@ var allowedCalls = map[string]string{
 
 	`cmd/dploda: (&jsonLines{out: os.Stderr}).write(event)`: "the kind of a problem and its remedy, which name nobody, or how the command ended",
 
+	// Forming a cluster, and the workers' pool.
+	`internal/cluster: h.Check("one ledger", a.rivals.check)`:                                                                             member,
+	`internal/network/admin: s.gauge("dploda_work_waiting", "Jobs that run or are queued, and so need workers.", float64(n.WorkWaiting))`: "counts what operators submitted",
+	`internal/cluster: m.log.Info("this coordinator has formed a new cluster, with an empty ledger")`:                                     "a constant sentence",
+	`internal/cluster: r.log.Error("another ledger has this cluster's id: nothing is admitted", "coordinator", other.Replica)`:            member,
+	`internal/cluster: e.Log.Warn("this worker is not admitted yet; it goes on asking", "cause", said)`:                                   freeText,
+
 	// Several sites.
 	`cmd/dploda: (&jsonLines{cmd.ErrOrStderr()}).write(map[string]string{"event": "invitation", "text": f.invitation.Token()})`: "the invitation, which was asked for",
 

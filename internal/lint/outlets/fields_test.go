@@ -745,6 +745,7 @@ var fields = map[string]map[string]string{
 		"EpsilonBudget float64":      setting,
 		"CheckpointAt time.Time":     "in whole seconds; a checkpoint follows K steps: TestScrapesTimeNoStep",
 		"Jobs [jobStates]uint64":     "counts what operators submitted",
+		"WorkWaiting int":            "counts what operators submitted",
 		"BlobBytes uint64":           "of released values, whose lengths are settings",
 		"Expires time.Time":          "of the node's certificate",
 	},

@@ -69,6 +69,7 @@ type Coordinator struct {
 	EpsilonBudget     float64
 	CheckpointAt      time.Time // the last durable one; zero without one
 	Jobs              [jobStates]uint64
+	WorkWaiting       int    // jobs that run or are queued
 	BlobBytes         uint64 // of this replica's content-addressed files
 	Expires           time.Time
 }
@@ -192,6 +193,7 @@ func (s sink) coordinator(n Coordinator) {
 	for i, name := range jobStateNames {
 		s.labelled(prometheus.GaugeValue, "dploda_jobs", "Jobs in the queue, by state.", []string{"state"}, float64(n.Jobs[i]), name)
 	}
+	s.gauge("dploda_work_waiting", "Jobs that run or are queued, and so need workers.", float64(n.WorkWaiting))
 	s.gauge("dploda_blob_bytes", "Bytes of this replica's content-addressed files.", float64(n.BlobBytes))
 	s.expiry(n.Expires)
 }

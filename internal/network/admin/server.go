@@ -57,17 +57,21 @@ func Listen(address string, h *Health, m *Metrics) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the admin port %s cannot be opened (%w): give another one by --admin, or --admin %s", address, errors.Unwrap(err), Off)
 	}
+	return startServer(l, handler(h, m)), nil
+}
+
+func startServer(l net.Listener, paths http.Handler) *Server {
 	s := &Server{
 		listener: &limited{Listener: l, slots: make(chan struct{}, maxConns)},
 		http: &http.Server{
-			Handler: handler(h, m), ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHead,
+			Handler: paths, ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHead,
 			// The server's own messages hold what strangers sent.
 			ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelError),
 		},
 		done: make(chan error, 1),
 	}
 	go func() { s.done <- s.http.Serve(s.listener) }()
-	return s, nil
+	return s
 }
 
 // Addr is where the server listens, and "" where it is off.

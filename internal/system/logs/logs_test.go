@@ -64,3 +64,11 @@ func TestFormatIsAFlag(t *testing.T) {
 		t.Error(f)
 	}
 }
+
+func TestACoordinatorsHostNameIsNoToken(t *testing.T) {
+	const address = "dploda-coordinator-1.dploda-coordinator:7400"
+	got := Redact(address + " dploda-coordinator-1.abcdefghijklmnopqrstuvwxyz")
+	if got != address+" dploda-coordinator-1.[redacted]" {
+		t.Error(got)
+	}
+}

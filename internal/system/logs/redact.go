@@ -3,6 +3,7 @@ package logs
 import (
 	"io"
 	"regexp"
+	"strings"
 )
 
 var (
@@ -13,7 +14,15 @@ var (
 // Redact hides tokens and the credentials in URLs. Messages quote their input, and a secret may
 // have been pasted in the place of any argument.
 func Redact(text string) string {
-	return userinfo.ReplaceAllString(tokens.ReplaceAllString(text, "${1}${2}[redacted]"), "${1}[redacted]@")
+	return userinfo.ReplaceAllString(tokens.ReplaceAllStringFunc(text, redactToken), "${1}[redacted]@")
+}
+
+// redactToken spares a coordinator's host name in Kubernetes, which begins like a token.
+func redactToken(token string) string {
+	if strings.HasSuffix(token, ".dploda-coordinator") {
+		return token
+	}
+	return tokens.ReplaceAllString(token, "${1}${2}[redacted]")
 }
 
 // redacting applies Redact to each write, which for package slog is one record.
