@@ -51,7 +51,6 @@ x-worker: &worker
 services:
   c1:
     <<: *coordinator
-    # The first start of all takes compose.init.yaml, too: see README.md.
     command: [coordinator, --identity=/identity, --state=/var/lib/dploda, "--listen=c1:7400", "--bus=c1:7401", "--routes=c1:7402", "--join=c2:7400,c3:7400", --data=/data, "--admin=127.0.0.1:7403"]
     volumes: ["./identities/c1:/identity:ro", "./data:/data:ro", "/tmp", "c1-state:/var/lib/dploda"]
   c2:

@@ -1,6 +1,4 @@
-# To try dploda on a cluster of one node, with data that are no secret: a lost volume is a lost
-# ledger, and the coordinator would begin an empty one.
-firstStart: true
+# To try dploda on a cluster of one node, with data that are no secret: a lost volume is a lost ledger.
 image: {pullPolicy: IfNotPresent} # it was loaded into the node
 coordinators:
   count: 1
@@ -9,7 +7,6 @@ coordinators:
     requests: {cpu: 100m, memory: 256Mi}
     limits: {memory: 2Gi}
 workers:
-  count: 1
   threads: 1
   resources:
     requests: {cpu: 250m, memory: 256Mi}

@@ -14,27 +14,12 @@ import (
 // by where they stand.
 func commands(t *testing.T) map[string][]string {
 	t.Helper()
-	found := map[string][]string{"first coordinator": built(t, "init").set(t, "dploda-coordinator").Spec.Template.Spec.Containers[0].Args}
-	chart, err := rendered(loadChart(t), map[string]any{"logFormat": "json", "data": map[string]any{"claim": "c"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	fromChart := objects{}
-	for _, text := range chart {
-		fromChart.add(t, []byte(text))
-	}
-	for _, name := range []string{"dploda-coordinator", "dploda-worker"} {
-		found["chart "+name] = fromChart.set(t, name).Spec.Template.Spec.Containers[0].Args
-	}
+	found := map[string][]string{}
 	found["relay.yaml"] = sitesObjects(t)["Deployment/dploda-relay"].(*apps.Deployment).Spec.Template.Spec.Containers[0].Args
 	for file, set := range sets(t) {
-		c := set.Spec.Template.Spec.Containers[0]
-		found[file] = c.Args
-		found[file+" startup"] = c.StartupProbe.Exec.Command[1:]
-		found[file+" live"] = c.LivenessProbe.Exec.Command[1:]
-		found[file+" ready"] = c.ReadinessProbe.Exec.Command[1:]
+		found[file] = set.Spec.Template.Spec.Containers[0].Args
 	}
-	for _, files := range [][]string{{"compose.yaml"}, {"compose.yaml", "compose.init.yaml"}, {"compose.relay.yaml"}} {
+	for _, files := range [][]string{{"compose.yaml"}, {"compose.relay.yaml"}} {
 		p, err := project(files...)
 		if err != nil {
 			t.Fatal(err)
@@ -52,7 +37,7 @@ func commands(t *testing.T) map[string][]string {
 		if line == nil {
 			t.Fatalf("%s starts nothing", unit)
 		}
-		found[unit] = strings.Fields(strings.ReplaceAll(string(line[1]), "${DPLODA_START}", "--join=c2:7400"))
+		found[unit] = strings.Fields(string(line[1]))
 	}
 	health := regexp.MustCompile(`(?m)^HEALTHCHECK .*"health", "(--\w+)"`).FindSubmatch(read(t, "Dockerfile"))
 	if health == nil {

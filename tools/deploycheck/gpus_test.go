@@ -35,7 +35,7 @@ func TestWhoHoldsAGPUDoesNotTakeTheProcessor(t *testing.T) {
 	if len(scripts) == 0 || slices.ContainsFunc(scripts, func(s string) bool { return !strings.Contains(s, " --device cuda") }) {
 		t.Errorf("Slurm's scripts are %q", scripts)
 	}
-	pod := sets(t)["worker-gpu.yaml"].Spec.Template.Spec
+	pod := sets(t)["dploda-gpu"].Spec.Template.Spec
 	if !slices.Contains(pod.Containers[0].Env, core.EnvVar{Name: "DPLODA_DEVICE", Value: "cuda"}) || pod.RuntimeClassName == nil || len(pod.Tolerations) == 0 {
 		t.Errorf("the pod is %+v", pod)
 	}

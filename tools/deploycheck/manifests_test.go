@@ -1,7 +1,6 @@
 package deploycheck
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,11 +14,12 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/loader"
 	"github.com/compose-spec/compose-go/v2/types"
-	"github.com/google/go-cmp/cmp"
 	apps "k8s.io/api/apps/v1"
+	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
 	policy "k8s.io/api/policy/v1"
+	rbac "k8s.io/api/rbac/v1"
 	"sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
 )
@@ -46,16 +46,18 @@ func decode(document []byte) (any, error) {
 		return nil, err
 	}
 	into, ok := map[string]any{
-		"v1/Namespace":                       &core.Namespace{},
-		"v1/ConfigMap":                       &core.ConfigMap{},
-		"v1/Service":                         &core.Service{},
-		"v1/PersistentVolume":                &core.PersistentVolume{},
-		"v1/PersistentVolumeClaim":           &core.PersistentVolumeClaim{},
-		"v1/Pod":                             &core.Pod{},
-		"apps/v1/Deployment":                 &apps.Deployment{},
-		"apps/v1/StatefulSet":                &apps.StatefulSet{},
-		"policy/v1/PodDisruptionBudget":      &policy.PodDisruptionBudget{},
-		"networking.k8s.io/v1/NetworkPolicy": &networking.NetworkPolicy{},
+		"v1/ServiceAccount":                        &core.ServiceAccount{},
+		"batch/v1/Job":                             &batch.Job{},
+		"rbac.authorization.k8s.io/v1/Role":        &rbac.Role{},
+		"rbac.authorization.k8s.io/v1/RoleBinding": &rbac.RoleBinding{},
+		"v1/ConfigMap":                             &core.ConfigMap{},
+		"v1/Service":                               &core.Service{},
+		"v1/PersistentVolume":                      &core.PersistentVolume{},
+		"v1/PersistentVolumeClaim":                 &core.PersistentVolumeClaim{},
+		"apps/v1/Deployment":                       &apps.Deployment{},
+		"apps/v1/StatefulSet":                      &apps.StatefulSet{},
+		"policy/v1/PodDisruptionBudget":            &policy.PodDisruptionBudget{},
+		"networking.k8s.io/v1/NetworkPolicy":       &networking.NetworkPolicy{},
 	}[kind.APIVersion+"/"+kind.Kind]
 	if !ok {
 		return nil, fmt.Errorf("no schema for %s/%s: give it one here", kind.APIVersion, kind.Kind)
@@ -69,38 +71,19 @@ func decode(document []byte) (any, error) {
 	return into, errors.Join(append(strict, err)...)
 }
 
-// sets are the StatefulSets of all manifests, by file; every document is decoded.
+// sets are the chart's sets of coordinators and workers, by name.
 func sets(t *testing.T) map[string]*apps.StatefulSet {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(deploy, "kubernetes", "base", "*.yaml"))
-	if err != nil || len(files) < 6 {
-		t.Fatalf("%q, %v", files, err)
-	}
+	all := installed(t, map[string]any{"gpuWorkers": map[string]any{"count": 1}})
 	found := map[string]*apps.StatefulSet{}
-	for _, path := range files {
-		name := filepath.Base(path)
-		if name == "kustomization.yaml" {
-			continue
-		}
-		for _, document := range bytes.Split(read(t, "kubernetes", "base", name), []byte("\n---\n")) {
-			object, err := decode(document)
-			if err != nil {
-				t.Errorf("%s: %v", name, err)
-				continue
-			}
-			if s, ok := object.(*apps.StatefulSet); ok {
-				found[name] = s
-			}
-		}
-	}
-	if len(found) != 3 {
-		t.Fatalf("%d sets", len(found))
+	for _, name := range []string{"dploda-coordinator", "dploda-worker", "dploda-gpu"} {
+		found[name] = all.set(t, name)
 	}
 	return found
 }
 
-// TestKubernetes: every pod runs as nobody, on a read-only root, with probes on
-// its own admin port, and mounts what it declares.
+// TestKubernetes: every pod runs as nobody, on a read-only root, with probes that
+// start no process, and mounts what it declares.
 func TestKubernetes(t *testing.T) {
 	for file, set := range sets(t) {
 		pod := set.Spec.Template.Spec
@@ -139,62 +122,51 @@ func TestKubernetes(t *testing.T) {
 			}
 		}
 		main := pod.Containers[0]
-		admin := main.Args[slices.IndexFunc(main.Args, func(a string) bool { return strings.HasPrefix(a, "--admin=") })]
 		for _, p := range []*core.Probe{main.StartupProbe, main.LivenessProbe, main.ReadinessProbe} {
-			if p == nil || p.Exec == nil || !slices.Contains(p.Exec.Command, admin) {
-				t.Errorf("%s: a probe does not ask %s", file, admin)
+			if p == nil || p.HTTPGet == nil || p.HTTPGet.Port.StrVal != "probes" {
+				t.Errorf("%s: a probe does not ask the port for probes", file)
 			}
 		}
-		identities := 0
-		for _, v := range pod.Volumes {
-			if v.Name == "identities" {
-				identities = len(v.Projected.Sources)
-			}
+		if slices.Contains(main.Args, "--init") {
+			t.Errorf("%s would form a second cluster after the loss of its volume", file)
 		}
-		if identities < int(*set.Spec.Replicas) {
-			t.Errorf("%s: %d identities for %d replicas", file, identities, *set.Spec.Replicas)
+		if *pod.AutomountServiceAccountToken || strings.Contains(strings.Join(main.Args, " "), "--admin=0.0.0.0") {
+			t.Errorf("%s reaches Kubernetes' API, or opens its admin port unasked", file)
 		}
 	}
 }
 
-// TestData: what brings the images there is for the claim that all pods read, and may do no more
-// than they.
+// TestData: a file server's volume fits the chart's claim, and nobody writes a claim that was given.
 func TestData(t *testing.T) {
-	object, err := decode(read(t, "kubernetes", "data", "fill.yaml"))
+	object, err := decode(read(t, "kubernetes", "data", "nfs.yaml"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	fill, reads := object.(*core.Pod), sets(t)["worker.yaml"].Spec.Template.Spec
-	if diff := cmp.Diff(reads.Containers[0].SecurityContext, fill.Spec.Containers[0].SecurityContext); diff != "" {
-		t.Error(diff)
-	}
-	if *fill.Spec.SecurityContext.FSGroup != *reads.SecurityContext.FSGroup || *fill.Spec.SecurityContext.RunAsUser != *reads.SecurityContext.RunAsUser {
-		t.Error("the images are not their readers'")
-	}
-	if v := fill.Spec.Volumes[0]; v.PersistentVolumeClaim.ClaimName != "dploda-data" || v.PersistentVolumeClaim.ReadOnly || fill.Spec.Containers[0].VolumeMounts[0].ReadOnly {
-		t.Errorf("%+v cannot be filled", v)
-	}
-	if object, err = decode(read(t, "kubernetes", "data", "nfs.yaml")); err != nil {
-		t.Fatal(err)
-	}
 	volume := object.(*core.PersistentVolume).Spec
-	claim := built(t, "base")["PersistentVolumeClaim/dploda-data"].(*core.PersistentVolumeClaim)
-	if volume.ClaimRef.Name != claim.Name || volume.ClaimRef.Namespace != claim.Namespace || !slices.Equal(volume.AccessModes, claim.Spec.AccessModes) ||
+	all := installed(t, map[string]any{"data": map[string]any{"className": volume.StorageClassName}})
+	claim := all["PersistentVolumeClaim/dploda-data"].(*core.PersistentVolumeClaim)
+	if volume.ClaimRef.Name != claim.Name || !slices.Equal(volume.AccessModes, claim.Spec.AccessModes) ||
 		volume.Capacity.Storage().Cmp(*claim.Spec.Resources.Requests.Storage()) < 0 {
 		t.Errorf("the volume of a file server is not for the claim: %+v", volume)
+	}
+	for _, v := range installed(t, nil).set(t, "dploda-operator").Spec.Template.Spec.Volumes {
+		if v.Name == "data" && !v.PersistentVolumeClaim.ReadOnly {
+			t.Error("the operator's pod may write a claim that was given")
+		}
 	}
 }
 
 // TestOwnIdentity: a pod's init container may run a second time.
 func TestOwnIdentity(t *testing.T) {
-	object, err := decode(read(t, "kubernetes", "base", "configmap.yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	object := installed(t, nil)["ConfigMap/dploda"]
 	dir := t.TempDir()
 	from, to := filepath.Join(dir, "identities", "pod"), filepath.Join(dir, "identity")
-	err = errors.Join(os.MkdirAll(from, 0o755), os.Mkdir(to, 0o700), os.WriteFile(filepath.Join(from, "node.key"), nil, 0o444))
-	if err != nil {
+	for _, folder := range []string{from, to} {
+		if err := os.MkdirAll(folder, 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := os.WriteFile(filepath.Join(from, "node.key"), nil, 0o444); err != nil {
 		t.Fatal(err)
 	}
 	script := exec.Command("sh", "-c", strings.ReplaceAll(object.(*core.ConfigMap).Data["own-identity.sh"], "/identit", dir+"/identit"))
@@ -213,28 +185,6 @@ func TestOwnIdentity(t *testing.T) {
 	}
 	if info, err := os.Stat(filepath.Join(to, "node.key")); err != nil || info.Mode().Perm()&0o077 != 0 {
 		t.Errorf("%v, %v", info, err)
-	}
-}
-
-// TestFirstStart: one coordinator begins the cluster, as it will go on but for
-// --init, which no later start has.
-func TestFirstStart(t *testing.T) {
-	begin := built(t, "init")
-	for file, set := range sets(t) {
-		args := set.Spec.Template.Spec.Containers[0].Args
-		if slices.Contains(args, "--init") {
-			t.Errorf("%s would form a second cluster after the loss of its volume", file)
-		}
-		if set.Name == "dploda-gpu" { // not part of base/ as it stands
-			continue
-		}
-		first, replicas := begin.set(t, set.Name).Spec, int32(0)
-		if set.Name == "dploda-coordinator" {
-			args, replicas = append(args, "--init"), 1
-		}
-		if got := first.Template.Spec.Containers[0].Args; *first.Replicas != replicas || !slices.Equal(got, args) {
-			t.Errorf("%s: first %d replicas with %q, want %d with %q", file, *first.Replicas, got, replicas, args)
-		}
 	}
 }
 
@@ -285,12 +235,5 @@ func TestCompose(t *testing.T) {
 		if slices.Contains(s.Command, "--init") {
 			t.Errorf("%s would form a second cluster after the loss of its volume", name)
 		}
-	}
-	first, err := project("compose.yaml", "compose.init.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !slices.Contains(first.Services["c1"].Command, "--init") || slices.Contains(first.Services["c2"].Command, "--init") {
-		t.Error("the first start is not c1's")
 	}
 }

@@ -17,8 +17,6 @@ import (
 	"helm.sh/helm/v4/pkg/engine"
 	apps "k8s.io/api/apps/v1"
 	policy "k8s.io/api/policy/v1"
-	"sigs.k8s.io/kustomize/api/krusty"
-	"sigs.k8s.io/kustomize/kyaml/filesys"
 	"sigs.k8s.io/yaml"
 )
 
@@ -55,19 +53,19 @@ func (o objects) set(t *testing.T, name string) *apps.StatefulSet {
 	return set
 }
 
-// built is what `kubectl apply -k` makes of a folder of kubernetes/.
-func built(t *testing.T, folder string) objects {
+// installed returns the objects of the chart with these values, and with a claim for the images unless they name a class.
+func installed(t *testing.T, values map[string]any) objects {
 	t.Helper()
-	resources, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), filepath.Join(deploy, "kubernetes", folder))
-	if err != nil {
-		t.Fatal(err)
-	}
-	text, err := resources.AsYaml()
+	all := map[string]any{"data": map[string]any{"claim": "c"}}
+	maps.Copy(all, values)
+	files, err := rendered(loadChart(t), all)
 	if err != nil {
 		t.Fatal(err)
 	}
 	found := objects{}
-	found.add(t, text)
+	for _, text := range files {
+		found.add(t, []byte(text))
+	}
 	return found
 }
 
@@ -77,7 +75,9 @@ func rendered(c *chart.Chart, values map[string]any) (map[string]string, error) 
 	if err != nil {
 		return nil, err
 	}
-	return engine.Render(c, with)
+	files, err := engine.Render(c, with)
+	delete(files, "dploda/templates/NOTES.txt")
+	return files, err
 }
 
 func loadChart(t *testing.T) *chart.Chart {
@@ -89,59 +89,49 @@ func loadChart(t *testing.T) *chart.Chart {
 	return c
 }
 
-// TestChartIsTheManifests: a chart's objects are those of the manifests, key by key, for the first
-// start, from then on, and for a trial.
-func TestChartIsTheManifests(t *testing.T) {
-	c := loadChart(t)
-	var trial map[string]any
-	if err := yaml.UnmarshalStrict(read(t, "helm", "trial.yaml"), &trial); err != nil {
-		t.Fatal(err)
+// TestValuesReachThePods: all that a site may add to its pods.
+func TestValuesReachThePods(t *testing.T) {
+	added := map[string]any{
+		"labels":      map[string]any{"team": "a", "app.kubernetes.io/name": "other"},
+		"annotations": map[string]any{"note": "b"},
+		"env":         []any{map[string]any{"name": "C", "value": "c"}},
+		"sidecars":    []any{map[string]any{"name": "agent", "image": "agent"}},
+		"volumes":     []any{map[string]any{"name": "more", "emptyDir": map[string]any{}}},
 	}
-	class := map[string]any{"className": "REPLACE-with-a-class-for-many-readers"}
-	for folder, values := range map[string]map[string]any{
-		"base":  {"data": class},
-		"init":  {"data": class, "firstStart": true},
-		"trial": trial,
-	} {
-		files, err := rendered(c, values)
-		if err != nil {
-			t.Errorf("%s: %v", folder, err)
-			continue
+	all := installed(t, map[string]any{
+		"coordinators": added, "workers": added, "operator": added,
+		"probes": map[string]any{"liveness": map[string]any{"periodSeconds": 77}},
+	})
+	for _, name := range []string{"coordinator", "worker", "operator"} {
+		set := all.set(t, "dploda-"+name).Spec
+		pod := set.Template
+		first := pod.Spec.Containers[0]
+		if pod.Labels["team"] != "a" || !selects(set.Selector.MatchLabels, pod.Labels) || pod.Annotations["note"] != "b" {
+			t.Errorf("%s: %+v", name, pod.ObjectMeta)
 		}
-		got, want := objects{}, built(t, folder)
-		for _, text := range files {
-			got.add(t, []byte(text))
+		lastVolume := pod.Spec.Volumes[len(pod.Spec.Volumes)-1]
+		if first.Env[len(first.Env)-1].Name != "C" || pod.Spec.Containers[1].Name != "agent" || lastVolume.Name != "more" {
+			t.Errorf("%s: %+v", name, pod.Spec)
 		}
-		delete(want, "Namespace/dploda") // helm's --namespace
-		if diff := cmp.Diff(plain(t, want), plain(t, got)); diff != "" {
-			t.Errorf("%s: - is kubernetes/%[1]s, + the chart\n%s", folder, diff)
+		if name != "operator" && first.LivenessProbe.PeriodSeconds != 77 {
+			t.Errorf("%s: %+v", name, first.LivenessProbe)
 		}
 	}
 }
 
-// plain is what the API server would be sent, but for the namespace and what concerns helm alone.
-func plain(t *testing.T, o objects) map[string]any {
-	t.Helper()
-	all := map[string]any{}
-	for name, object := range o {
-		text, err := yaml.Marshal(object)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var v map[string]any
-		if err := yaml.Unmarshal(text, &v); err != nil {
-			t.Fatal(err)
-		}
-		metadata := v["metadata"].(map[string]any)
-		delete(metadata, "namespace")
-		delete(metadata, "annotations")
-		all[name] = v
+// TestTheNumberOfWorkersChangesNoPod, and is Helm's only if it is given.
+func TestTheNumberOfWorkersChangesNoPod(t *testing.T) {
+	free := installed(t, nil).set(t, "dploda-worker").Spec
+	none := installed(t, map[string]any{"workers": map[string]any{"count": 0}}).set(t, "dploda-worker").Spec
+	if free.Replicas != nil || *none.Replicas != 0 {
+		t.Errorf("%v and %v replicas", free.Replicas, none.Replicas)
 	}
-	return all
+	if diff := cmp.Diff(free.Template, none.Template); diff != "" {
+		t.Error(diff)
+	}
 }
 
-// TestChart: GPU workers are those of worker-gpu.yaml, other values arrive, and wrong ones are
-// refused by their names.
+// TestChart: values arrive, and wrong ones are refused by their names.
 func TestChart(t *testing.T) {
 	c := loadChart(t)
 	claim := map[string]any{"claim": "pictures"}
@@ -163,17 +153,6 @@ func TestChart(t *testing.T) {
 	pod := coordinators.Template.Spec
 	if *coordinators.Replicas != 5 || pod.Affinity != nil || len(pod.Volumes[1].Projected.Sources) != 5 || !slices.Contains(pod.Containers[0].Args, "--log-format=json") {
 		t.Errorf("five coordinators are %+v", coordinators)
-	}
-	gpu, want := got.set(t, "dploda-gpu"), sets(t)["worker-gpu.yaml"]
-	args := gpu.Spec.Template.Spec.Containers[0].Args
-	gpu.Spec.Template.Spec.Containers[0].Args = slices.DeleteFunc(args, func(a string) bool { return a == "--log-format=json" })
-	for i, v := range gpu.Spec.Template.Spec.Volumes {
-		if v.Name == "data" {
-			gpu.Spec.Template.Spec.Volumes[i].PersistentVolumeClaim.ClaimName = "dploda-data"
-		}
-	}
-	if diff := cmp.Diff(want, gpu); diff != "" {
-		t.Errorf("- is worker-gpu.yaml, + the chart\n%s", diff)
 	}
 	for word, values := range map[string]map[string]any{
 		"className": {},

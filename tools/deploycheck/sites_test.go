@@ -39,7 +39,7 @@ func TestTheRelayIsOneAndHasALogin(t *testing.T) {
 	if !selects(all["Service/dploda-relay"].(*core.Service).Spec.Selector, relay.Template.Labels) {
 		t.Error("the service does not select the relay")
 	}
-	if closed := built(t, "base")["NetworkPolicy/dploda-closed"].(*networking.NetworkPolicy); selects(closed.Spec.PodSelector.MatchLabels, relay.Template.Labels) {
+	if closed := installed(t, nil)["NetworkPolicy/dploda-closed"].(*networking.NetworkPolicy); selects(closed.Spec.PodSelector.MatchLabels, relay.Template.Labels) {
 		t.Error("the relay counts as a node of the site")
 	}
 	p, err := project("compose.relay.yaml")

@@ -9,9 +9,41 @@ capabilities:
   drop: [ALL]
 {{- end }}
 
-{{- /* What all pods have before their containers: where they run, nobody's rights, and their own identity. */ -}}
+{{- define "dploda.coordinators" -}}
+{{ range $i := until (int .Values.coordinators.count) }}{{ if $i }},{{ end }}dploda-coordinator-{{ $i }}.dploda-coordinator:7400{{ end }}
+{{- end }}
+
+{{- /* The items of a list among the values, to follow those of a template. */ -}}
+{{- define "dploda.items" -}}
+{{- range . }}
+- {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{- define "dploda.image" -}}
+image: {{ .image.repository }}:{{ .image.tag }}
+{{- with .Values.image.pullPolicy }}
+imagePullPolicy: {{ . }}
+{{- end }}
+{{- end }}
+
+{{- /* The rights and resources of an init container. */ -}}
+{{- define "dploda.small" -}}
+securityContext:
+  {{- include "dploda.confined" . | nindent 2 }}
+resources:
+  requests: {cpu: 10m, memory: 16Mi}
+  limits: {memory: 32Mi}
+{{- end }}
+
+{{- /* A pod's labels and annotations. The chart's labels win, since selectors and network policies rely on them. */ -}}
+{{- define "dploda.metadata" -}}
+labels: {{ merge (fromYaml .labels) (.pods.labels | default dict) | toJson }}
+annotations: {{ merge (dict "kubectl.kubernetes.io/default-container" .main) (.pods.annotations | default dict) | toJson }}
+{{- end }}
+
+{{- /* What all pods have before their containers: where they run, and nobody's rights. */ -}}
 {{- define "dploda.pod" -}}
-automountServiceAccountToken: false
 enableServiceLinks: false
 {{- with .Values.imagePullSecrets }}
 imagePullSecrets: {{ toJson . }}
@@ -41,74 +73,40 @@ securityContext:
   fsGroup: 65532
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
-initContainers:
-  - name: own-identity
-    image: {{ .Values.identityImage }}
-    command: [sh, /config/own-identity.sh]
-    env:
-      - name: POD_NAME
-        valueFrom: {fieldRef: {fieldPath: metadata.name}}
-    securityContext:
-      {{- include "dploda.confined" . | nindent 6 }}
-    resources:
-      requests: {cpu: 10m, memory: 16Mi}
-      limits: {cpu: 100m, memory: 32Mi}
-    volumeMounts:
-      - {name: config, mountPath: /config, readOnly: true}
-      - {name: identities, mountPath: /identities, readOnly: true}
-      - {name: identity, mountPath: /identity}
 {{- end }}
 
-{{- /* Probes of a container whose admin port is the argument. */ -}}
+{{- /* The last flags of a coordinator or a worker, whose admin port is .admin. */ -}}
+{{- define "dploda.args" -}}
+- --data=/data
+- --admin={{ ternary "127.0.0.1" "0.0.0.0" (empty .Values.metrics.from) }}:{{ .admin }}
+- --probes=:7406
+- --log-format={{ .Values.logFormat }}
+{{- include "dploda.items" .pods.args }}
+{{- end }}
+
 {{- define "dploda.probes" -}}
-startupProbe:
-  exec: {command: [/usr/local/bin/dploda, health, "--admin=127.0.0.1:{{ . }}"]}
-  periodSeconds: 5
-  timeoutSeconds: 5
-  failureThreshold: 60
-livenessProbe:
-  exec: {command: [/usr/local/bin/dploda, health, "--admin=127.0.0.1:{{ . }}"]}
-  periodSeconds: 10
-  timeoutSeconds: 5
-  failureThreshold: 6
-readinessProbe:
-  exec: {command: [/usr/local/bin/dploda, health, --ready, "--admin=127.0.0.1:{{ . }}"]}
-  periodSeconds: 5
-  timeoutSeconds: 5
+{{- range $kind, $path := dict "startup" "/livez" "liveness" "/livez" "readiness" "/readyz" }}
+{{ $kind }}Probe: {{ merge (dict "httpGet" (dict "path" $path "port" "probes")) (get $.Values.probes $kind) | toJson }}
+{{- end }}
 {{- end }}
 
-{{- /* The volumes of all pods. The identities of a set are for its init container alone; a pod's
-own lies in memory, so that a key is on no node's disk. */ -}}
+{{- /* Whether the images come from elsewhere, so that no pod writes their volume. */ -}}
+{{- define "dploda.dataIsGiven" -}}
+{{ or (not (empty .Values.data.claim)) (eq .Values.data.accessMode "ReadOnlyMany") }}
+{{- end }}
+
+{{- /* The volumes of all pods that read the images. */ -}}
 {{- define "dploda.volumes" -}}
-- name: config
-  configMap: {name: dploda}
-- name: identities
-  projected:
-    defaultMode: 0440
-    sources:
-      {{- range $i := until (int .count) }}
-      - secret:
-          name: {{ $.set }}-{{ $i }}
-          {{- if not $.enrols }}
-          optional: true
-          {{- end }}
-          items:
-            {{- range $file := ternary (list "authority.crt" "node.crt" "node.key" "enroller.crt" "enroller.key" "crl.pem") (list "authority.crt" "node.crt" "node.key" "crl.pem") $.enrols }}
-            - {key: {{ $file }}, path: {{ $.set }}-{{ $i }}/{{ $file }}}
-            {{- end }}
-      {{- end }}
+# In memory, so that a key is on no node's disk.
 - name: identity
   emptyDir: {medium: Memory, sizeLimit: 1Mi}
-{{- if not .enrols }}
-# The jobs' bases, which are public: fetched again where they are gone.
-- name: bases
-  emptyDir: {sizeLimit: 20Gi}
-{{- end }}
 # Compressed archives are unpacked here, encrypted.
 - name: tmp
   emptyDir: {sizeLimit: 50Gi}
+{{- /* The containers' mounts are read-only. If the first pod's claim were too, a new volume would stay root's. */}}
 - name: data
-  persistentVolumeClaim: {claimName: {{ .Values.data.claim | default "dploda-data" }}, readOnly: true}
+  persistentVolumeClaim: {claimName: {{ .Values.data.claim | default "dploda-data" }}, readOnly: {{ include "dploda.dataIsGiven" . }}}
+{{- include "dploda.items" .pods.volumes }}
 {{- end }}
 
 {{- /* Resources with one GPU, unless they name a resource of NVIDIA's. Helm would merge a default among the values with that one. */ -}}
@@ -125,78 +123,4 @@ own lies in memory, so that a key is on no node's disk. */ -}}
 {{- $_ := set $limits "nvidia.com/gpu" "1" }}
 {{- end }}
 {{- toJson (set (omit . "limits") "limits" $limits) }}
-{{- end }}
-
-{{- /* A set of workers: numbered pods, not a Deployment, for each has a name and a key of its own. */ -}}
-{{- define "dploda.workers" -}}
-apiVersion: v1
-kind: Service
-metadata:
-  name: dploda-{{ .kind }}
-  labels: {{ include "dploda.labels" .kind }}
-spec:
-  clusterIP: None
-  selector: {{ include "dploda.labels" .kind }}
----
-apiVersion: apps/v1
-kind: StatefulSet
-metadata:
-  name: dploda-{{ .kind }}
-  labels: {{ include "dploda.labels" .kind }}
-spec:
-  {{- /* Without the others, the coordinator that begins a cluster of several is no cluster yet. */}}
-  replicas: {{ ternary 0 .workers.count (and .Values.firstStart (gt (int .Values.coordinators.count) 1)) }}
-  serviceName: dploda-{{ .kind }}
-  podManagementPolicy: Parallel
-  selector:
-    matchLabels: {{ include "dploda.labels" .kind }}
-  template:
-    metadata:
-      labels: {{ include "dploda.labels" .kind }}
-    spec:
-      terminationGracePeriodSeconds: 60
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {{ include "dploda.labels" .kind }}
-      {{- include "dploda.pod" (dict "pods" .workers "Values" .Values) | nindent 6 }}
-      containers:
-        - name: worker
-          image: {{ .image.repository }}:{{ .image.tag }}
-          {{- with .Values.image.pullPolicy }}
-          imagePullPolicy: {{ . }}
-          {{- end }}
-          args:
-            - worker
-            - --identity=/identity
-            - --join=$(COORDINATORS)
-            - --data=/data
-            - --threads=$(THREADS)
-            - --cache=/bases
-            - --admin=127.0.0.1:7404
-            {{- if ne .Values.logFormat "text" }}
-            - --log-format={{ .Values.logFormat }}
-            {{- end }}
-          env:
-            {{- if eq .kind "gpu" }}
-            - {name: DPLODA_DEVICE, value: cuda} # not the CPU where there is no GPU
-            - {name: CUDA_CACHE_PATH, value: /tmp/cuda} # the driver keeps compiled kernels there
-            {{- end }}
-            - name: COORDINATORS
-              valueFrom: {configMapKeyRef: {name: dploda, key: coordinators}}
-            - name: THREADS
-              valueFrom: {configMapKeyRef: {name: dploda, key: threads}}
-          {{- include "dploda.probes" 7404 | nindent 10 }}
-          securityContext:
-            {{- include "dploda.confined" . | nindent 12 }}
-          resources: {{ if eq .kind "gpu" }}{{ include "dploda.gpuResources" .workers.resources }}{{ else }}{{ toJson .workers.resources }}{{ end }}
-          volumeMounts:
-            - {name: identity, mountPath: /identity, readOnly: true}
-            - {name: data, mountPath: /data, readOnly: true}
-            - {name: tmp, mountPath: /tmp}
-            - {name: bases, mountPath: /bases}
-      volumes:
-        {{- include "dploda.volumes" (dict "set" (printf "dploda-%s" .kind) "count" .workers.count "enrols" false "Values" .Values) | nindent 8 }}
 {{- end }}

@@ -30,7 +30,7 @@ metadata:
   name: dploda-coordinator
   labels: {{ include "dploda.labels" "coordinator" }}
 spec:
-  replicas: {{ ternary 1 .Values.coordinators.count .Values.firstStart }}
+  replicas: {{ .Values.coordinators.count }}
   serviceName: dploda-coordinator
   # All start at once: one waits for the others to be ready. Updates go one by one.
   podManagementPolicy: Parallel
@@ -42,10 +42,11 @@ spec:
     matchLabels: {{ include "dploda.labels" "coordinator" }}
   template:
     metadata:
-      labels: {{ include "dploda.labels" "coordinator" }}
+      {{- include "dploda.metadata" (dict "main" "coordinator" "labels" (include "dploda.labels" "coordinator") "pods" .Values.coordinators) | nindent 6 }}
     spec:
       # SIGTERM: hand over the lead, finish or abandon the step, write a checkpoint.
       terminationGracePeriodSeconds: 120
+      automountServiceAccountToken: false
       {{- if .Values.coordinators.apart }}
       affinity:
         podAntiAffinity:
@@ -55,12 +56,21 @@ spec:
                 matchLabels: {{ include "dploda.labels" "coordinator" }}
       {{- end }}
       {{- include "dploda.pod" (dict "pods" .Values.coordinators "Values" .Values) | nindent 6 }}
+      initContainers:
+        - name: own-identity
+          image: {{ .Values.identityImage }}
+          command: [sh, /config/own-identity.sh]
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+          {{- include "dploda.small" . | nindent 10 }}
+          volumeMounts:
+            - {name: config, mountPath: /config, readOnly: true}
+            - {name: identities, mountPath: /identities, readOnly: true}
+            - {name: identity, mountPath: /identity}
       containers:
         - name: coordinator
-          image: {{ .Values.image.repository }}:{{ .Values.image.tag }}
-          {{- with .Values.image.pullPolicy }}
-          imagePullPolicy: {{ . }}
-          {{- end }}
+          {{- include "dploda.image" (dict "image" .Values.image "Values" .Values) | nindent 10 }}
           args:
             - coordinator
             - --identity=/identity
@@ -71,26 +81,25 @@ spec:
             - --routes=:7402
             - --advertise=$(POD_NAME).dploda-coordinator
             - --join=$(COORDINATORS)
-            - --data=/data
-            - --admin=127.0.0.1:7403
-            {{- if ne .Values.logFormat "text" }}
-            - --log-format={{ .Values.logFormat }}
-            {{- end }}
-            {{- if .Values.firstStart }}
-            - --init
-            {{- end }}
+            - --election-timeout={{ .Values.coordinators.electionTimeout }}
+            {{- include "dploda.args" (dict "admin" 7403 "pods" .Values.coordinators "Values" .Values) | nindent 12 }}
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: COORDINATORS
               valueFrom: {configMapKeyRef: {name: dploda, key: coordinators}}
+            - name: DPLODA_POOL_TOKEN
+              valueFrom: {secretKeyRef: {name: dploda-pool, key: token}}
+            {{- include "dploda.items" .Values.coordinators.env | indent 12 }}
           envFrom: # for joint runs: DPLODA_RELAY_LOGIN, HTTPS_PROXY and NO_PROXY
             - secretRef: {name: dploda-relay, optional: true}
           ports:
             - {name: peer, containerPort: 7400}
             - {name: bus, containerPort: 7401}
             - {name: routes, containerPort: 7402}
-          {{- include "dploda.probes" 7403 | nindent 10 }}
+            - {name: metrics, containerPort: 7403}
+            - {name: probes, containerPort: 7406}
+          {{- include "dploda.probes" . | indent 10 }}
           securityContext:
             {{- include "dploda.confined" . | nindent 12 }}
           resources: {{ toJson .Values.coordinators.resources }}
@@ -99,8 +108,24 @@ spec:
             - {name: state, mountPath: /var/lib/dploda}
             - {name: data, mountPath: /data, readOnly: true}
             - {name: tmp, mountPath: /tmp}
+        {{- include "dploda.items" .Values.coordinators.sidecars | indent 8 }}
       volumes:
-        {{- include "dploda.volumes" (dict "set" "dploda-coordinator" "count" .Values.coordinators.count "enrols" true "Values" .Values) | nindent 8 }}
+        - name: config
+          configMap: {name: dploda}
+        # The identities of all coordinators are for the init container alone.
+        - name: identities
+          projected:
+            defaultMode: 0440
+            sources:
+              {{- range $i := until (int .Values.coordinators.count) }}
+              - secret:
+                  name: dploda-coordinator-{{ $i }}
+                  items:
+                    {{- range list "authority.crt" "node.crt" "node.key" "enroller.crt" "enroller.key" "crl.pem" }}
+                    - {key: {{ . }}, path: dploda-coordinator-{{ $i }}/{{ . }}}
+                    {{- end }}
+              {{- end }}
+        {{- include "dploda.volumes" (dict "pods" .Values.coordinators "Values" .Values) | nindent 8 }}
   volumeClaimTemplates:
     - metadata:
         name: state

@@ -1,5 +1,5 @@
 # Nothing reaches these pods but one another and operators; they reach nothing
-# but one another and the cluster's names. The admin port listens inside the pod.
+# but one another and the cluster's names. Kubernetes always lets a node probe its pods.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -8,10 +8,15 @@ spec:
   podSelector:
     matchLabels: {app.kubernetes.io/name: dploda}
   policyTypes: [Ingress, Egress]
+  {{- with .Values.metrics.from }}
+  ingress:
+    - from: {{ toJson . }}
+      ports:
+        - {protocol: TCP, port: 7403}
+        - {protocol: TCP, port: 7404}
+  {{- end }}
   egress:
-    - to:
-        - namespaceSelector:
-            matchLabels: {kubernetes.io/metadata.name: kube-system}
+    - to: {{ toJson .Values.dns }}
       ports:
         - {protocol: UDP, port: 53}
         - {protocol: TCP, port: 53}
