@@ -46,6 +46,17 @@ func (p page) First() firstPage {
 	return first
 }
 
+// Dense reports whether the page has so much text of its own that it needs smaller print to fit one sheet.
+func (p firstPage) Dense() bool {
+	const roomAtUsualSize = 1200 // bytes
+	s := p.Settings
+	if s == nil {
+		return false
+	}
+	texts := append(p.GoodFor(), s.About, s.Owner, s.Contact, s.Licence, s.Withdrawal, p.ClassList(), p.Declared(), p.Unchecked())
+	return len(strings.Join(texts, "")) > roomAtUsualSize
+}
+
 func shorten(text string, most int) string {
 	if letters := []rune(text); len(letters) > most {
 		return string(letters[:most]) + "…"

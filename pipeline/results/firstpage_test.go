@@ -118,6 +118,20 @@ func TestWilsonsInterval(t *testing.T) {
 func TestTheFirstPageFitsOneSheet(t *testing.T) {
 	testtier.Need(t, "opens a browser")
 	r, s := fullestReport(t)
+	fitsOneSheet(t, r, s)
+
+	// This is the fullest page in the usual print.
+	r.Segmentation = nil
+	r.Labels = nil
+	s.Checks.NotEnforced = []string{"people"}
+	s.Settings = &privacy.Settings{About: s.Settings.About}
+	for (firstPage{Report: r, Statement: s, Settings: s.Settings}).Dense() {
+		s.Settings.About = s.Settings.About[1:]
+	}
+	fitsOneSheet(t, r, s)
+}
+
+func fitsOneSheet(t *testing.T, r *Report, s *privacy.Statement) {
 	content, err := r.HTML(s, nil)
 	path := filepath.Join(t.TempDir(), PageFile)
 	if err == nil {

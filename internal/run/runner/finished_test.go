@@ -60,10 +60,13 @@ func TestWhatTheOwnerGetsOfAShortRun(t *testing.T) {
 		if n := strings.Count(pictures, "<img"); n != 3*36 || strings.Contains(page, "Side by side") {
 			t.Errorf("%d images follow the first page", n)
 		}
-		for _, want := range []string{"one image, not one person", "a false-positive rate of 1 %", `stage "classifier"</td>`, "The run finished in spite of 1 interruption."} {
+		for _, want := range []string{"one image, not one person", "a false-positive rate of 1 %"} {
 			if !strings.Contains(rest, want) {
 				t.Errorf("the page lacks %q", want)
 			}
+		}
+		if strings.Contains(rest, "interruption") || strings.Contains(rest, "time of the stage") {
+			t.Error("the page shows that the run was stopped, as a withdrawal needs")
 		}
 	})
 	more := filepath.Join(t.TempDir(), "more")
