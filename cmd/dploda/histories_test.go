@@ -37,6 +37,7 @@ type practice struct {
 	runs    int    // that were tried
 	last    string // the name of the last run that was admitted
 	lastID  string
+	unread  int // the images that it left out from the start
 }
 
 const practiceBudget = 100
@@ -209,8 +210,10 @@ func (h *practice) begunWith(name string, id *rundir.Identity) []string {
 	spec.Data.Beside = h.home
 	data, err := rundata.Source{Spec: spec, Folder: h.path("data"), Reader: inputs.Reader{Begun: true}}.Open()
 	h.must(err)
+	begun := data.WithoutAdded(id)
+	h.unread = len(begun.Train.Added())
 	var ids []string
-	for _, file := range data.WithoutAdded(id).Train.Images.(*dataset.Opened).Names {
+	for _, file := range begun.Train.Images.(*dataset.Opened).Names {
 		ids = append(ids, strings.Split(file, "/")[1])
 	}
 	return slices.Compact(ids)
@@ -226,7 +229,7 @@ func (h *practice) Resume(units []histories.Unit) (int, error) {
 	if m := regexp.MustCompile(`leaves out (\d+) image`).FindStringSubmatch(out); m != nil {
 		leftOut, _ = strconv.Atoi(m[1])
 	}
-	return leftOut, nil
+	return leftOut - h.unread, nil
 }
 
 // ask gives lookup or withdraw.
