@@ -295,7 +295,7 @@ func (h *practice) Restore(between func()) error {
 // DPLODA_HISTORIES is a number of histories to play, and DPLODA_HISTORIES_PROGRAM another program to play them on.
 func TestHistoriesThroughTheProgram(t *testing.T) {
 	t.Parallel()
-	seeds := []uint64{0}
+	seeds := []uint64{0, 23} // between them, they have a renumbering, a copy, a crash and a restore
 	if n, err := strconv.Atoi(os.Getenv("DPLODA_HISTORIES")); err == nil {
 		seeds = nil
 		for seed := range uint64(n) {
