@@ -181,7 +181,7 @@ func (p firstPage) GoodFor() (paragraphs []string) {
 		learner = "The direct classifier "
 	}
 	var found []string
-	for _, sentence := range []string{p.accuracy(), p.overlap(), p.labels()} {
+	for _, sentence := range []string{p.accuracy(), p.overlap(), p.labels(), p.curves()} {
 		if sentence != "" {
 			found = append(found, sentence)
 		}
@@ -261,6 +261,20 @@ func (p firstPage) overlap() string {
 		text += fmt.Sprintf(" Always outlining the same region gives %.2f.", s.Fixed.Value)
 	}
 	return text
+}
+
+// curves gives the worst AUC of a direct run that has no class, and so no accuracy.
+func (p firstPage) curves() string {
+	if !p.Direct || p.Score != nil || !p.Curves.Measured() {
+		return ""
+	}
+	var worst *section.Figure
+	for _, row := range p.Curves.Rows {
+		if row.AUC != nil && (worst == nil || row.AUC.Value < worst.Value) {
+			worst = row.AUC
+		}
+	}
+	return "On a scale from 0.5 for guessing to 1, the lowest result among the labels that could be measured was " + worst.Decimal() + "."
 }
 
 // labels gives the best and the worst of the further labels.

@@ -106,6 +106,18 @@ func TestTheFirstPageIsForAnEthicsBoard(t *testing.T) {
 }
 
 // The bounds p of Wilson's interval solve (share - p)² = z² p (1 - p) / n.
+func TestADirectRunWithoutAClassIsToldByItsCurves(t *testing.T) {
+	r, s := fullestReport(t)
+	good := &section.Figure{Value: 0.9, Interval: section.Interval{0.8, 1}}
+	poor := &section.Figure{Value: 0.625, Interval: section.Interval{0.5, 0.75}}
+	rows := []section.Curve{{AUC: good, Sensitivity: good}, {AUC: poor, Sensitivity: poor}, {}}
+	direct := &Report{Name: r.Name, Direct: true, Curves: &Curves{Specificity: 0.9, Rows: rows}}
+	said := strings.Join(firstPage{Report: direct, Statement: s}.GoodFor(), " ")
+	if !strings.Contains(said, "(0.50 to 0.75)") || direct.Unmeasured() {
+		t.Error(said)
+	}
+}
+
 func TestWilsonsInterval(t *testing.T) {
 	interval := wilson(0.9, 40)
 	for _, p := range interval {

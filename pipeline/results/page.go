@@ -160,6 +160,8 @@ func (p page) Usefulness() string {
 		return p.subject() + " reaches " + section.Percent(*p.ClassifierAccuracy) + " accuracy on real images"
 	case p.Labels.Measured():
 		return p.Labels.Headline()
+	case p.Curves.Measured():
+		return "the direct classifier's AUC on real images, label by label"
 	}
 	return "not measured on real images"
 }
