@@ -8,7 +8,7 @@ The owner's table has a row for each slide, with the columns slide_id, case_id a
 The patient is then the unit, and the classifier answers for a slide. A recipient cuts their slides in the same way:
 
     python slides.py their-slides their-tiles
-    dploda classify share their-tiles
+    dploda classify their-tiles --run share
 
 A slide's tiles depend on that slide alone, as the privacy guarantee needs. So normalise no stain against the whole collection.
 """

@@ -128,7 +128,10 @@ func (j *job) classify(ctx context.Context) error {
 // adapt changes the classifier, and saves it if that is asked for.
 func (j *job) adapt(ctx context.Context) error {
 	var inputs [][]float32
-	truth, err := j.eachLabelled(ctx, j.Options.Adapt, func(input []float32) { inputs = append(inputs, slices.Clone(input)) })
+	truth, err := j.eachLabelled(ctx, j.Options.Adapt, nil, func(hash string, input []float32) {
+		inputs = append(inputs, slices.Clone(input))
+		j.AdaptedTo = append(j.AdaptedTo, hash)
+	})
 	if err != nil {
 		return err
 	}
@@ -147,7 +150,9 @@ func (j *job) adapt(ctx context.Context) error {
 // test finds the exact figures on the images of Test.
 func (j *job) test(ctx context.Context) error {
 	var probabilities [][][]float32
-	truth, err := j.eachLabelled(ctx, j.Test, func(input []float32) { probabilities = append(probabilities, j.Probabilities(input)) })
+	truth, err := j.eachLabelled(ctx, j.Test, j.AdaptedTo, func(_ string, input []float32) {
+		probabilities = append(probabilities, j.Probabilities(input))
+	})
 	if err != nil {
 		return err
 	}

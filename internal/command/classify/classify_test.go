@@ -231,7 +231,7 @@ func TestCellsAreReadAsTheRunsWere(t *testing.T) {
 		"1.pgm": dark, "2.pgm": light, "3.pgm": light,
 		"labels.csv": "image,age,findings\n1.pgm,31.0,none\n2.pgm,50+,mass\n2.pgm,,nodule\n3.pgm,77,mass",
 	})
-	r := succeed(t, classifier, Options{Adapt: dir, Test: dir, Specificity: 0.9})
+	r := succeed(t, classifier, Options{Test: dir, Specificity: 0.9})
 	var counts []float64
 	for _, row := range r.Curves.Rows {
 		counts = append(counts, row.With)
@@ -239,8 +239,22 @@ func TestCellsAreReadAsTheRunsWere(t *testing.T) {
 	if !slices.Equal(counts, []float64{0, 0, 1, 2, 2, 1}) {
 		t.Errorf("the values have %v images", counts)
 	}
-	if !regexp.MustCompile(`(?m)^age +50\+ +2 +1 +1\.00 \(`).MatchString(r.Text()) {
+	if !regexp.MustCompile(`(?m)^age +50\+ +2 +1 +[01]\.00 \(`).MatchString(r.Text()) {
 		t.Error(r.Text())
+	}
+}
+
+func TestAClassifierIsNotTestedOnWhatItWasAdaptedTo(t *testing.T) {
+	saved := filepath.Join(t.TempDir(), "mine.safetensors")
+	learnt := folder(t, files{"dark/1.pgm": dark, "=light/2.pgm": light})
+	succeed(t, share(t, config.Reading{}), Options{Adapt: learnt, Save: saved})
+	if _, err := run(t, saved, Options{Test: learnt, Specificity: 0.9}); err == nil || !strings.Contains(err.Error(), "test it on others") {
+		t.Error(err)
+	}
+	mixed := folder(t, files{"dark/renamed.pgm": dark, "dark/3.pgm": grey(ramp(5)), "=light/4.pgm": grey(ramp(180))})
+	r := succeed(t, saved, Options{Test: mixed, Specificity: 0.9})
+	if row := r.Curves.Rows[0]; row.With != 1 || row.AUC.Value != 1 || !strings.Contains(strings.Join(r.Remarks, ""), "renamed.pgm") {
+		t.Errorf("%+v, %q", row, r.Remarks)
 	}
 }
 

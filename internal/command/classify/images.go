@@ -2,6 +2,8 @@ package classify
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -67,6 +69,16 @@ func (set *imageSet) describe(s dataset.Study) study {
 	}
 	described.files = slices.Compact(described.files)
 	return described
+}
+
+// hash tells a study by its pixels, whatever its files are called.
+func (set *imageSet) hash(s study) string {
+	const length = 12
+	sum := sha256.New()
+	for _, image := range s.Images {
+		sum.Write(set.Image(int(image)))
+	}
+	return hex.EncodeToString(sum.Sum(nil)[:length])
 }
 
 // numberNamesakes tells apart the answers that have one name, as the slices of a volume do where each gets its own.

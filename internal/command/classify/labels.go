@@ -22,8 +22,9 @@ import (
 // labelTables give the images of a folder their labels, in the place of a subfolder for each class.
 var labelTables = []string{"labels.csv", "labels.tsv", "labels.xlsx"}
 
-// eachLabelled calls visit with the input of each labelled study in a folder, and returns their labels in the same order.
-func (j *job) eachLabelled(ctx context.Context, folder string, visit func(input []float32)) ([]attributes.Row, error) {
+// eachLabelled calls visit with the hash and the input of each labelled study in a folder, and returns their labels in
+// the same order. It passes over those whose hashes are among learnt.
+func (j *job) eachLabelled(ctx context.Context, folder string, learnt []string, visit func(hash string, input []float32)) ([]attributes.Row, error) {
 	if dataset.IsArrayFile(folder) {
 		return nil, fmt.Errorf("%s is an array: give a folder with a subfolder for each class, or with a %s; Python takes arrays with their labels", folder, labelTables[0])
 	}
@@ -36,21 +37,35 @@ func (j *job) eachLabelled(ctx context.Context, folder string, visit func(input 
 	if err := l.label(); err != nil {
 		return nil, fmt.Errorf("%s: %w", folder, err)
 	}
-	labelled := func(i int) bool { return !set.studies[i].blank && slices.Max(l.rows[i]) != attributes.Unknown }
+	skipped := map[string]bool{}
+	for _, hash := range learnt {
+		skipped[hash] = true
+	}
 	var truth []attributes.Row
-	var unlabelled []string
+	var unlabelled, known []string
+	hashes := make([]string, len(set.studies)) // of those that are used
 	for i, s := range set.studies {
-		if labelled(i) {
-			truth = append(truth, l.rows[i])
-		} else if !s.blank {
+		switch hash := set.hash(s); {
+		case s.blank:
+		case slices.Max(l.rows[i]) == attributes.Unknown:
 			unlabelled = append(unlabelled, s.name)
+		case skipped[hash]:
+			known = append(known, s.name)
+		default:
+			truth = append(truth, l.rows[i])
+			hashes[i] = hash
 		}
 	}
 	j.remarkOn(unlabelled, set.answersFor, "passed over for want of a label: %s, such as %s")
+	j.remarkOn(known, set.answersFor, "not tested, since the classifier was adapted to them: %s, such as %s")
+	if !varies(truth) && known != nil {
+		return nil, fmt.Errorf("the classifier was adapted to images in %s, such as %s, so they would flatter it: test it on others", folder, known[0])
+	}
 	if !varies(truth) {
 		return nil, fmt.Errorf("%s needs labelled images of at least two classes, or of two values of a label", folder)
 	}
-	return truth, j.eachInput(ctx, set, labelled, func(_ int, input []float32) { visit(input) })
+	used := func(i int) bool { return hashes[i] != "" }
+	return truth, j.eachInput(ctx, set, used, func(i int, input []float32) { visit(hashes[i], input) })
 }
 
 // varies reports whether some label has two known values.

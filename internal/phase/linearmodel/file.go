@@ -18,7 +18,7 @@ const File = "linear.safetensors"
 
 var container = sampler.Container{Kind: "linear", Version: "2"}
 
-// Settings are the metadata of the file. All are public.
+// Settings are the metadata of the file. All that a run writes are public.
 type Settings struct {
 	Labels  []Label        `json:"labels"` // the class comes first, unless the run has none
 	Image   [3]int         `json:"image"`
@@ -29,6 +29,8 @@ type Settings struct {
 	TestMode bool `json:"test_mode"`
 	// Adapted is AdaptedNotice once Model.Adapt has changed the weights. It is a sentence, so that any viewer of the file shows it.
 	Adapted string `json:"adapted,omitempty"`
+	// AdaptedTo has a hash of each study that the weights were adapted to, so that a test can pass over those.
+	AdaptedTo []string `json:"adapted_to,omitempty"`
 }
 
 // AdaptedNotice is what the file of an adapted classifier says of itself.
