@@ -20,12 +20,19 @@ type Unlabelled struct {
 	*Opened
 	// Others are the files that are no images, but for notes, tables and hidden files.
 	Others []string
+	// Photos are the PNG and JPEG files that were passed over, since they lie among the DICOM files that the settings are for.
+	Photos []string
+	// Empty are the studies or patients of which nothing was read, where answers are for those.
+	Empty []EmptyStudy
+	// SharedAccessions are the accession numbers of several studies, which are therefore named by their UIDs.
+	SharedAccessions []string
 	// Series say which kinds of DICOM series were found and read, if there are several.
 	Series problem.Notes
 	// Inverted is the number of images that were inverted for Foreign.LowestIsWhite.
 	Inverted int
 
 	listed []string
+	tagged []taggedFile // set by keepDICOM
 }
 
 // OpenUnlabelled reads what lies at s.Folder, by the code that reads a run's images. That may be an image file, an archive,
@@ -78,12 +85,16 @@ func (s Source) openUnlabelled() (*Unlabelled, error) {
 		return u, err
 	}
 	u.listed = layout.Paths(l.Images)
+	u.keepDICOM(s, l)
 	if err := u.surveyDICOM(&s, *l); err != nil {
 		dir.Close()
 		return nil, err
 	}
 	u.Opened, err = s.decodeListing(Train, func() (*layout.Listing, error) { return l, nil })
-	return u, err
+	if err != nil {
+		return nil, err
+	}
+	return u, u.findEmptyStudies(s.AnswerFor)
 }
 
 // surveyDICOM fills in the kinds of files to skip, and notes the kinds of series. It refuses those that leave nothing to

@@ -36,6 +36,8 @@ func ownersWords() string {
 var remedies = map[string]string{
 	"window": "say which values are black and white, as with --window=0..4095 for 12 bits, --window=-160..240 for soft tissue in CT, " +
 		"--window=dicom for the window that each file names, or --window=minmax for each image's own range",
+	"sequences": "or say what your files call the run's sequences, in the same order, as with --sequences=0000,0003 for names that end so, " +
+		"or --sequences=0,3 for places in a file of four dimensions",
 	"background": "say what lies behind them, with --background=white or --background=black",
 	"slices":     "say how many slices of each volume to read, as with --slices=8, and add --answer-for=volume for one answer each",
 }
@@ -82,7 +84,7 @@ func otherWindow(window config.Window) string {
 	advice := remedies["window"]
 	low, high, _ := window.Values()
 	if levels := images.LevelsOf(low, high, 1<<8); low < high && !levels.Plain() {
-		advice += fmt.Sprintf(". This run's synthetic PNG files of 16 bits need --window=%d..%d", levels.Black, levels.White)
+		advice += fmt.Sprintf(". If they are synthetic PNG files of 16 bits from dploda, they need --window=%d..%d", levels.Black, levels.White)
 	}
 	return advice
 }
@@ -108,6 +110,13 @@ func (j *job) remarkOnFiles(set *imageSet) {
 	for _, note := range set.Series {
 		j.remark(reworded(note.Error()))
 	}
+	j.remarkOn(set.Photos, "image", "passed over as no DICOM files, which the classifier is for: %s, such as %s")
+	j.remarkOn(set.SharedAccessions, "accession number", "several studies share %s, such as %s, and are named by their StudyInstanceUIDs")
+	var empty []string
+	for _, s := range set.Empty {
+		empty = append(empty, s.Name)
+	}
+	j.remarkOn(empty, set.answersFor, "no answer: no file was read of %s, such as %s")
 	var partial []string
 	for _, s := range set.studies {
 		if set.Partial(int(s.Images[0])) {

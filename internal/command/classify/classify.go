@@ -120,7 +120,12 @@ func (j *job) classify(ctx context.Context) error {
 		r.prepared = j.Prepared
 		return set.writePrepared(j.Prepared)
 	}
-	r.Probabilities = make([][][]float32, len(set.studies))
+	for _, empty := range set.Empty {
+		r.Images = append(r.Images, empty.Name)
+		r.Files = append(r.Files, []string{empty.FirstFile})
+		r.sizes = append(r.sizes, 0)
+	}
+	r.Probabilities = make([][][]float32, len(r.Images))
 	seen := func(i int) bool { return !set.studies[i].blank }
 	return j.eachInput(ctx, set, seen, func(i int, input []float32) { r.Probabilities[i] = j.Probabilities(input) })
 }

@@ -24,7 +24,7 @@ type Result struct {
 	// Images has the name of what each answer is for, and Files the files that were read for it.
 	Images []string   `json:"images,omitempty"`
 	Files  [][]string `json:"files,omitempty"`
-	// Probabilities is [answer][label][value]. An answer is nil where the window has blanked the images.
+	// Probabilities is [answer][label][value]. An answer is nil where the window has blanked the images, or none was read.
 	Probabilities [][][]float32   `json:"probabilities,omitempty"`
 	Curves        *section.Curves `json:"curves,omitempty"`
 	Remarks       []string        `json:"remarks,omitempty"`

@@ -1,6 +1,9 @@
 package score
 
 import (
+	"fmt"
+	"math"
+
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/linearmodel"
 	"github.com/dploda/dploda/internal/phase/roc"
@@ -16,6 +19,11 @@ func histogramsOf(r *phase.Run) roc.Histograms {
 		return nil
 	}
 	return linearmodel.LabelsOf(r)
+}
+
+func curvesNote(r *phase.Run) string {
+	return fmt.Sprintf("for an AUC, a label's value needs roughly %.0f held-out %s with it, and as many without; score.held_out holds out more",
+		math.Ceil(histogramsOf(r).UnitsNeeded(budgetOf(r).sigma(r))), r.Counted())
 }
 
 // curves is nil without a release, and where the direct classifier's phase has ended without a result.

@@ -130,6 +130,9 @@ func (p *score) Forecast() (f phase.Forecast) {
 	if p.run.ScoresProbe() {
 		f.Notes = append(f.Notes, labelsNote(p.run))
 	}
+	if p.run.ScoresCurves() {
+		f.Notes = append(f.Notes, curvesNote(p.run))
+	}
 	if !p.run.Regions.Empty() {
 		f.Notes = append(f.Notes, regionsNote(p.run))
 	}

@@ -21,9 +21,11 @@ func (h histogram) total() float64 {
 	return sum
 }
 
-// measurable reports whether the number of units stands out of its noise. Source: the three standard deviations of a class's recall.
+// A number of units counts from so many standard deviations of its noise on. Source: the same holds for a class's recall.
+const leastDeviations = 3
+
+// measurable reports whether the number of units stands out of its noise.
 func (h histogram) measurable() bool {
-	const leastDeviations = 3
 	return h.total() > leastDeviations*h.noise*math.Sqrt(float64(len(h.counts)))
 }
 

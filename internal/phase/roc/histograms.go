@@ -4,6 +4,7 @@
 package roc
 
 import (
+	"math"
 	"slices"
 	"strings"
 
@@ -65,6 +66,16 @@ func (h Histograms) weights(l linearmodel.Label) (with, without float32) {
 	others := float32(len(l.Values) - 1)
 	root := linalg.Sqrt(others)
 	return linalg.Sqrt(part * root / (1 + root)), linalg.Sqrt(part / (1 + root) / others)
+}
+
+// UnitsNeeded is how many units must have a value for it to get figures under noise of sigma, in the label that needs most.
+func (h Histograms) UnitsNeeded(sigma float64) float64 {
+	var most float64
+	for _, l := range h {
+		with, _ := h.weights(l)
+		most = max(most, leastDeviations*sigma*math.Sqrt(float64(bins))/float64(with))
+	}
+	return most
 }
 
 // Add counts one answer, which has the probabilities of each label's values. A label whose true value is unknown adds nothing.
