@@ -3,7 +3,7 @@
 The owner's table has a row for each slide, with the columns slide_id, case_id and label:
 
     python slides.py slides tiles && cp slides.csv tiles
-    dploda init tiles --method direct --unit-column case_id --answer-for folder --nominal-size 400
+    dploda init tiles --method direct --label label --unit-column case_id --answer-for folder --nominal-size 400
 
 The patient is then the unit, and the classifier answers for a slide. A recipient cuts their slides in the same way:
 

@@ -222,7 +222,7 @@ def test_slides_are_refused_and_the_example_tiles_them(encoder):
     tile("slides", "tiles")
     assert len(list(pathlib.Path("tiles/S00").iterdir())) == 12  # of 16, since four show glass
     shutil.copy("slides/slides.csv", "tiles")
-    run("tiles", 24, "--method", "direct", "--encoder", encoder, "--unit-column", "case_id", "--answer-for", "folder")
+    run("tiles", 24, "--method", "direct", "--encoder", encoder, "--label", "label", "--unit-column", "case_id", "--answer-for", "folder")
     assert '"case_id"' in pathlib.Path("run/share/PRIVACY.md").read_text()
 
     theirs = slides("their-slides", 4)
