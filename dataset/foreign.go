@@ -19,7 +19,8 @@ type Foreign struct {
 // A foreignReader is safe for concurrent use.
 type foreignReader struct {
 	Foreign
-	inverted atomic.Int64
+	inverted  atomic.Int64
+	depthLast []int // as in Unlabelled; arrays are read one after another
 }
 
 // transformed is Source.transformed, with the steps that this image needs beyond the run's.

@@ -28,6 +28,8 @@ type Unlabelled struct {
 	SharedAccessions []string
 	// Series say which kinds of DICOM series were found and read, if there are several.
 	Series problem.Notes
+	// DepthLast is the shape of a volume in an array whose last axis is so short that it may be the depth; nil without one.
+	DepthLast []int
 	// Inverted is the number of images that were inverted for Foreign.LowestIsWhite.
 	Inverted int
 
@@ -46,6 +48,7 @@ func (s Source) OpenUnlabelled(f Foreign) (*Unlabelled, error) {
 	u, err := s.openUnlabelled()
 	if u != nil {
 		u.Inverted = int(s.foreign.inverted.Load())
+		u.DepthLast = s.foreign.depthLast
 	}
 	return u, err
 }

@@ -150,6 +150,9 @@ func (s Source) readForeignArray(in arrayFolder, file string, reshape func([]int
 		_, unlikeImages := a.imageShape()
 		switch {
 		case unlikeImages != nil:
+			if shape := a.volumeShape(); shape != nil && 2*shape[2] <= min(shape[0], shape[1]) {
+				s.foreign.depthLast = shape
+			}
 			l, err = a.images(most, s.Layout.Slices)
 		case a.bytes() || a.Kind == 'b':
 			l, err = a.images(most, codec.Slices{})

@@ -111,7 +111,7 @@ func (j *job) remarkOnFiles(set *imageSet) {
 		j.remark(reworded(note.Error()))
 	}
 	j.remarkOn(set.Photos, "image", "passed over as no DICOM files, which the classifier is for: %s, such as %s")
-	j.remarkOn(set.SharedAccessions, "accession number", "several studies share %s, such as %s, and are named by their StudyInstanceUIDs")
+	j.remarkOn(set.SharedAccessions, "accession number", "several studies share %s, such as %s, and go by their StudyInstanceUIDs, also in a table of labels")
 	var empty []string
 	for _, s := range set.Empty {
 		empty = append(empty, s.Name)

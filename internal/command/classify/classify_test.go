@@ -286,6 +286,7 @@ func TestRefusalsNameTheirCauseAndARecipientsRemedy(t *testing.T) {
 		"--slices must be":                  {Slices: config.Slices{Count: -1}},
 		"may be one image or a batch":       {Images: array(floats(ramp(0), 1, 0, 4, 4, 4))},
 		"neither all from 0.* --window=-1":  {Images: array(floats(ramp(0), 0.1, -3, 1, 8, 8))},
+		"depth last":                        {Images: array(floats(slices.Repeat(ramp(0), 4), 1, 0, 1, 8, 8, 4)), Slices: config.Slices{Count: 2}, Window: "0..255"},
 		"NaN":                               {Images: array(floats(ramp(0), math.NaN(), 0, 1, 8, 8))},
 		"is there already":                  {Save: filepath.Join(classifier, linearmodel.File)},
 		"a.pgm has no label":                {Adapt: folder(t, files{"a.pgm": dark})},

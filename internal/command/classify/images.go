@@ -50,6 +50,9 @@ func (j *job) read(place string) (*imageSet, error) {
 	for _, s := range dataset.AllStudies(images.Opened) {
 		set.studies = append(set.studies, set.describe(s))
 	}
+	if err := j.checkAxes(set); err != nil {
+		return nil, err
+	}
 	set.numberNamesakes()
 	j.remarkOnFiles(set)
 	return set, j.checkBlanks(set)
@@ -96,6 +99,21 @@ func (set *imageSet) numberNamesakes() {
 			s.name = fmt.Sprintf("%s#%d", name, i+1)
 		}
 	}
+}
+
+// checkAxes refuses volumes that seem to have their depth last, as nibabel gives them. It only names them where the run's
+// own may have had such a shape.
+func (j *job) checkAxes(set *imageSet) error {
+	if set.DepthLast == nil {
+		return nil
+	}
+	text := fmt.Sprintf("volumes of the shape %v seem to have their depth last, and are read as [depth, height, width]: "+
+		"transpose them or, better, give their NIfTI files, which are also turned as the run's were", set.DepthLast)
+	if j.ByPlane || 2*j.Image[2] <= j.Image[1] {
+		j.remark(text)
+		return nil
+	}
+	return errors.New(text)
 }
 
 // checkBlanks names the studies that the window blanks. If they are most, it suits the others no better, and all are refused.

@@ -28,6 +28,13 @@ func newKeys(set *imageSet) *keys {
 	for _, file := range unread {
 		k.studies[file] = nil
 	}
+	// Other remarks say why these get no label.
+	for _, empty := range set.Empty {
+		k.studies[empty.Name] = nil
+	}
+	for _, accession := range set.SharedAccessions {
+		k.studies[accession] = nil
+	}
 	k.matcher = layout.NewMatcher(all, unread)
 	return k
 }
