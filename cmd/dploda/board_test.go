@@ -116,7 +116,7 @@ func TestASweepOutlivesAWithdrawalAndAClosedCell(t *testing.T) {
 	succeeds(t, "ledger", "close", fmt.Sprintf("%x", identity.Run), c.state)
 
 	refusedForItsImages := func(why string) {
-		if code, _, stderr := run(t, sweep...); code != exitFailed || !strings.Contains(stderr, "are of other images") {
+		if code, _, stderr := run(t, sweep...); code != exitFailed || !strings.Contains(stderr, "dploda domain withdraw") {
 			t.Errorf("%s: exit code %d\n%s", why, code, stderr)
 		}
 	}
@@ -127,6 +127,7 @@ func TestASweepOutlivesAWithdrawalAndAClosedCell(t *testing.T) {
 	refusedForItsImages("a patient is new")
 	c.remove(t, "data/a/p99")
 
+	c.write(t, "sweep/share/real.pgm", "a real image")
 	succeeds(t, sweep...)
 	succeeds(t, "ledger", "verify", filepath.Join(out, "share", "privacy.json"))
 	var r compare.Results
@@ -158,4 +159,53 @@ func TestVersionAsAFlag(t *testing.T) {
 	if code, got, _ := run(t, "--version"); code != 0 || got != want || !strings.HasPrefix(got, "dploda ") {
 		t.Errorf("exit code %d: %q", code, got)
 	}
+}
+
+func TestPlanJudgesTheRunThatTheConfigDescribes(t *testing.T) {
+	t.Parallel()
+	c := newClinic(t, "group", patientsInFolders, "")
+	plan := func(wants ...string) {
+		t.Helper()
+		_, said, stderr := run(t, "plan", c.config, "--measure=false", "--epsilon=1.5", c.state)
+		said += stderr + string(read(t, filepath.Join(c.folder, "run.board.html")))
+		for _, want := range wants {
+			if !strings.Contains(said, want) {
+				t.Errorf("plan and its page lack %q:\n%s", want, said)
+			}
+		}
+	}
+	succeeds(t, "run", c.config, "--out", filepath.Join(c.folder, "out"), c.state)
+	plan("would be admitted", "has begun or finished already", "1 earlier run on these images, with ε = ")
+	c.write(t, "run.yaml", strings.Replace(string(read(t, c.config)), "epsilon: 2", "epsilon: 11", 1))
+	plan("own ε of 11, data domain clinic: this run would be refused", "has not begun", "As things stand, the run would be refused")
+	if code, _, stderr := run(t, "run", c.config, "--out", filepath.Join(c.folder, "more"), c.state); code != exitFailed {
+		t.Errorf("exit code %d: %s", code, stderr)
+	}
+}
+
+func TestOnlyWhatTheRunWroteIsOfferedForPublishing(t *testing.T) {
+	t.Parallel()
+	c := newClinic(t, "group", patientsInFolders, "")
+	out := filepath.Join(c.folder, "out")
+	share := filepath.Join(out, "share")
+	command := []string{"run", c.config, "--out", out, c.state}
+	expect := func(wantCode int, want string, words ...string) {
+		t.Helper()
+		if code, stdout, stderr := run(t, words...); code != wantCode || !strings.Contains(stdout+stderr, want) {
+			t.Errorf("%v: exit code %d, or no %q:\n%s%s", words, code, want, stdout, stderr)
+		}
+	}
+	succeeds(t, command...)
+	c.write(t, "out/share/images/real.pgm", "a real image")
+	expect(exitFailed, "figures agree with the ledger, but", "ledger", "verify", share)
+	expect(0, "NOT YET", "inspect", out)
+	expect(0, "set-aside", command...)
+	succeeds(t, "ledger", "verify", share)
+	if !exists(out, "private", "set-aside", "images", "real.pgm") {
+		t.Error("the owner's file is lost")
+	}
+	c.write(t, "out/share/README.md", "a real image")
+	expect(exitFailed, "do not publish", command...)
+	c.remove(t, "out/share/README.md")
+	expect(0, "NOT YET", command...)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/run/setup/forecast"
 	"github.com/dploda/dploda/internal/system/disk"
 	"github.com/dploda/dploda/pipeline/privacy"
+	"github.com/dploda/dploda/pipeline/results"
 )
 
 // noBoardPage is the value of --board for which plan writes none.
@@ -44,7 +45,7 @@ func addBoardPage(f *forecast.Forecast, spec *config.RunSpec, configFile, named 
 }
 
 func writeBoardPage(f *forecast.Forecast, path string) error {
-	plan, limit, err := f.Own()
+	plan, preview, err := f.Own()
 	if err != nil {
 		return err
 	}
@@ -52,7 +53,13 @@ func writeBoardPage(f *forecast.Forecast, path string) error {
 	if f.Sites != nil {
 		sites = &f.Sites.Sites
 	}
-	page, err := report.BoardPage(plan, limit, sites, time.Now())
+	var outlook results.Outlook
+	var limit *privacy.Domain
+	if preview != nil && preview.Facts != nil {
+		limit = preview.Facts
+		outlook = results.Outlook{Refused: !preview.Admitted, Repeats: preview.Repeats}
+	}
+	page, err := report.BoardPage(plan, limit, outlook, sites, time.Now())
 	if err != nil {
 		return err
 	}

@@ -101,7 +101,24 @@ func (f *compareFlags) compare(cmd *cobra.Command, path string) error {
 	}
 	results, err := grid.Run(cmd.Context(), site, observer, func(p *compare.Plan) { observer.Note(strings.TrimSpace(p.Cost())) })
 	end()
-	return f.showResults(cmd, results, notes.redact(err))
+	if err == nil && !spec.Data.Public {
+		if _, err := clearShare(cmd, f.out); err != nil {
+			return err
+		}
+	}
+	return f.showResults(cmd, results, adviseOnOtherImages(notes.redact(err), spec.Data.Public))
+}
+
+// adviseOnOtherImages adds the ways on to a compare.OtherImagesError, the free ones first.
+func adviseOnOtherImages(err error, public bool) error {
+	if _, other := errors.AsType[*compare.OtherImagesError](err); !other {
+		return err
+	}
+	if public {
+		return fmt.Errorf("%w: restore that, or choose another folder with --out", err)
+	}
+	return fmt.Errorf("%w: restore that. If you have erased a patient's images, record that with 'dploda domain withdraw', "+
+		"and repeat this command. Another folder, with --out, spends ε on every cell again", err)
 }
 
 func (f *compareFlags) load(cmd *cobra.Command, path string) (*config.CompareSpec, error) {

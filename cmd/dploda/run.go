@@ -122,6 +122,13 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts runner.Run
 	case busy != nil && !spec.Workers.Processes: // whose work this process does not see
 		f.note(cmd, fmt.Sprintf("the GPU was busy for %.0f%% of the run", 100*busy()))
 	}
+	whole, err := clearShare(cmd, f.out)
+	if err != nil {
+		return err
+	}
+	if !whole {
+		return f.show(cmd, report, report.SummaryOfAltered(f.out))
+	}
 	return f.show(cmd, report, report.Summary(f.out))
 }
 

@@ -64,10 +64,30 @@ func (e *IncompleteCopyError) Error() string {
 
 func (e *IncompleteCopyError) Unwrap() error { return ErrNotVerified }
 
+// AlteredFolderError is the error of a verification in which nothing is wrong but that files were added or changed. It
+// is an ErrNotVerified.
+type AlteredFolderError struct {
+	FiguresChecked bool // against a ledger
+}
+
+func (e *AlteredFolderError) Error() string {
+	const text = "the folder's files are not those of its list, and no ε covers one that is extra or changed"
+	if e.FiguresChecked {
+		return "the statement's figures agree with the ledger, but " + text
+	}
+	return text
+}
+
+func (e *AlteredFolderError) Unwrap() error { return ErrNotVerified }
+
 // onlyMishaps reports whether the mishaps explain every check that does not hold.
 func (v *Verification) onlyMishaps() bool {
-	unexplained := func(c Check) bool { return !c.Holds && !strings.HasSuffix(c.What, checkFiles) }
-	return len(v.mishaps) > 0 && !v.altered && !slices.ContainsFunc(v.Checks, unexplained)
+	return len(v.mishaps) > 0 && !v.altered && v.onlyFilesDiffer()
+}
+
+// onlyFilesDiffer reports whether every check holds but that of a folder against its list.
+func (v *Verification) onlyFilesDiffer() bool {
+	return !slices.ContainsFunc(v.Checks, func(c Check) bool { return !c.Holds && !strings.HasSuffix(c.What, checkFiles) })
 }
 
 // some names the first of the files that differ in one way.

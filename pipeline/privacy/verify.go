@@ -147,6 +147,8 @@ func (v *Verification) conclude() error {
 		return nil
 	case v.onlyMishaps():
 		return &IncompleteCopyError{Causes: slices.Compact(slices.Sorted(slices.Values(v.mishaps)))}
+	case v.onlyFilesDiffer():
+		return &AlteredFolderError{FiguresChecked: v.Ledger != ""}
 	case v.Ledger == "":
 		return fmt.Errorf("%w: the files in %s are not those of its list", ErrNotVerified, v.Statement)
 	}

@@ -8,6 +8,7 @@ import (
 	"math"
 	"strings"
 
+	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/phase/section"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
@@ -27,13 +28,21 @@ type firstPage struct {
 	Statement *privacy.Statement // nil in test mode
 	Settings  *privacy.Settings  // nil in test mode
 	Planned   bool               // the run has not begun
+	Outlook   Outlook
+}
+
+// Outlook is what the owner's ledger says of a planned run.
+type Outlook struct {
+	Refused bool
+	Repeats bool // it has a run of the same config
 }
 
 // BoardPage returns the first page as a file of its own, for a run that is only planned. The statement has what the
 // run will promise, and the report has its name, its date and what it will make.
-func (r *Report) BoardPage(planned *privacy.Statement) ([]byte, error) {
+func (r *Report) BoardPage(planned *privacy.Statement, outlook Outlook) ([]byte, error) {
 	var b bytes.Buffer
-	err := pageTemplate.ExecuteTemplate(&b, "board", firstPage{Report: r, Statement: planned, Settings: planned.Settings, Planned: true})
+	page := firstPage{Report: r, Statement: planned, Settings: planned.Settings, Planned: true, Outlook: outlook}
+	err := pageTemplate.ExecuteTemplate(&b, "board", page)
 	return b.Bytes(), err
 }
 
@@ -62,6 +71,19 @@ func shorten(text string, most int) string {
 		return string(letters[:most]) + "…"
 	}
 	return text
+}
+
+// Earlier tells of the runs that came before a planned one; "" if there are none.
+func (p firstPage) Earlier() string {
+	d := p.Statement.Domain
+	if d == nil || len(d.Runs) == 0 {
+		return ""
+	}
+	text := "The owner has recorded " + terminal.Count(len(d.Runs), "earlier run") + " on these images"
+	if d.EpsilonSpent != nil {
+		text += ", with ε = " + privacy.Up(float64(*d.EpsilonSpent)) + " spent"
+	}
+	return text + ". The figures below are of the planned run alone, and come on top of that."
 }
 
 // ClassList names the classes, if there are several.

@@ -57,7 +57,7 @@ func TestThePlannedPagePromisesNoMoreThanItKnows(t *testing.T) {
 	r, s := fullestReport(t)
 	declarePersons(s)
 	s.Domain = nil
-	content, err := r.BoardPage(s)
+	content, err := r.BoardPage(s, Outlook{})
 	if err != nil {
 		t.Fatal(err)
 	}

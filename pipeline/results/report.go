@@ -184,11 +184,24 @@ func (r *Report) Training() string {
 
 // Summary is the report for a terminal.
 func (r *Report) Summary(runDir string) string {
-	return r.SharedSummary(runDir) + fmt.Sprintf(section.SummaryLine, "keep private", runDir+"/private")
+	return r.summary(runDir, runDir+"/share")
+}
+
+// SummaryOfAltered is Summary for a run whose share/ is no longer what it wrote.
+func (r *Report) SummaryOfAltered(runDir string) string {
+	return r.summary(runDir, "NOT YET: the share is not what the run wrote; see dploda ledger verify "+terminal.Quote(runDir+"/share"))
+}
+
+func (r *Report) summary(runDir, toPublish string) string {
+	return r.sharedSummary(runDir, toPublish) + fmt.Sprintf(section.SummaryLine, "keep private", runDir+"/private")
 }
 
 // SharedSummary is Summary for a folder that holds share/ alone, as fetched from a cluster.
 func (r *Report) SharedSummary(runDir string) string {
+	return r.sharedSummary(runDir, runDir+"/share")
+}
+
+func (r *Report) sharedSummary(runDir, toPublish string) string {
 	var b strings.Builder
 	line := func(label, format string, args ...any) {
 		fmt.Fprintf(&b, section.SummaryLine, label, fmt.Sprintf(format, args...))
@@ -256,7 +269,7 @@ func (r *Report) SharedSummary(runDir string) string {
 	if !r.Direct && r.Failure == nil {
 		line("to draw more (costs no ε)", "dploda sample --run %s --n 10000 --out more", terminal.Quote(runDir))
 	}
-	line("to publish", "%s", runDir+"/share")
+	line("to publish", "%s", toPublish)
 	if f := r.Frechet; f != nil {
 		line("Fréchet distance", "%.4g, of real images %.4g, in the features of %s", f.Distance, f.RealDistance, f.Features)
 	}

@@ -93,7 +93,16 @@ func (g *Grid) sameImages(ctx context.Context, site Site) error {
 	if err != nil || same {
 		return err
 	}
-	return fmt.Errorf("the cells in %s are of other images, or were run elsewhere (on this machine or on a cluster): restore that, or choose another folder with --out", g.out)
+	return &OtherImagesError{Folder: g.out}
+}
+
+// OtherImagesError refuses to go on with a comparison whose images are not those that it began with.
+type OtherImagesError struct {
+	Folder string
+}
+
+func (e *OtherImagesError) Error() string {
+	return fmt.Sprintf("the cells in %s are of other images, or were run elsewhere (on this machine or on a cluster)", e.Folder)
 }
 
 // sameButForWithdrawals holds the site's private images against those of a cell that has begun.

@@ -133,7 +133,7 @@ type reportFacts struct {
 func (f *reportFacts) title() string { return "the report of run " + f.Report.Name }
 
 func (f *reportFacts) rows(t *terminal.Table) {
-	t.WriteString(f.Report.Summary(reportsRun(f.Path)))
+	t.WriteString(summaryOf(f.Report, reportsRun(f.Path)))
 	if content, err := f.Report.JSON(); err == nil { // it was decoded: always
 		t.Write(content)
 	}

@@ -50,7 +50,7 @@ func (f *runFacts) rows(t *terminal.Table) {
 		t.Row("metrics", "%s, steps %d to %d", terminal.Count(f.Metrics.Lines, "line"), f.Metrics.FirstStep, f.Metrics.LastStep)
 	}
 	if f.Report != nil {
-		t.WriteString(f.Report.Summary(f.Path))
+		t.WriteString(summaryOf(f.Report, f.Path))
 	}
 }
 

@@ -6,20 +6,13 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/dploda/dploda/internal/format/sums"
 	"github.com/dploda/dploda/internal/system/disk"
 )
-
-// SetAsideFolder, in private/, gets the files that have taken the place of the run's own in share/. They may be
-// anything, such as a real image, so they are neither handed out nor deleted.
-const SetAsideFolder = "set-aside"
 
 // HandedOut is what HandOut has done.
 type HandedOut struct {
@@ -28,8 +21,6 @@ type HandedOut struct {
 	Dated bool
 	// SetAside says that SetAsideFolder has files.
 	SetAside bool
-	// Foreign says that share/ has files that the run did not write. They are not in the list.
-	Foreign bool
 }
 
 // HandOut lists the originals, and completes share/ with them and their list.
@@ -54,7 +45,7 @@ func (f *Folder) HandOut() (*HandedOut, error) {
 // copyAnew is show that gives all of share/ one time, since the times of the files would tell how long the private
 // stages took. A birth time cannot be set, so no earlier copy is kept.
 func (f *Folder) copyAnew(list sums.List) error {
-	lacking, foreign, err := f.sortOut(list, false)
+	lacking, err := f.sortOut(list, false)
 	if err != nil {
 		return err
 	}
@@ -65,13 +56,13 @@ func (f *Folder) copyAnew(list sums.List) error {
 	if err := f.copyOut(lacking); err != nil {
 		return err
 	}
-	f.handedOut = &HandedOut{List: list[sums.File], Dated: !replaced, SetAside: disk.Exists(f.Private(SetAsideFolder)), Foreign: foreign}
+	f.handedOut = &HandedOut{List: list[sums.File], Dated: !replaced, SetAside: disk.Exists(f.Private(SetAsideFolder))}
 	return setTimes(f.Shown(), time.Now())
 }
 
 // show records the originals with these hashes, and brings share/ up to date with them.
 func (f *Folder) show(list sums.List) error {
-	lacking, _, err := f.sortOut(list, true)
+	lacking, err := f.sortOut(list, true)
 	if err != nil {
 		return err
 	}
@@ -82,22 +73,19 @@ func (f *Folder) show(list sums.List) error {
 }
 
 // sortOut makes room in share/ for the listed originals. It deletes the run's earlier copies, apart from the current
-// ones if keep is set, and sets other files aside if they are in the way. It returns the part of the list that is to
-// be copied, and whether files of others stay.
-func (f *Folder) sortOut(list sums.List, keep bool) (sums.List, bool, error) {
+// ones if keep is set, and sets all other files aside. It returns the part of the list that is to be copied.
+func (f *Folder) sortOut(list sums.List, keep bool) (sums.List, error) {
 	if err := os.MkdirAll(f.Shown(), 0o755); err != nil {
-		return nil, false, Explain(f.Shown(), err)
+		return nil, Explain(f.Shown(), err)
 	}
 	names, err := sums.Names(f.Shown())
 	if err != nil {
-		return nil, false, err
+		return nil, err
 	}
 	if disk.Exists(f.Shown(sums.File)) {
 		names = append(names, sums.File)
 	}
 	lacking := maps.Clone(list)
-	folders := foldersOf(list)
-	foreign := false
 	for _, name := range names {
 		want, listed := list[name]
 		hash, regular := hashRegular(f.Shown(name))
@@ -108,51 +96,14 @@ func (f *Folder) sortOut(list sums.List, keep bool) (sums.List, bool, error) {
 		case name == EventsFile && !listed: // TensorBoard may be reading it
 		case current, regular && hash == f.written[name], name == EventsFile, regular && f.cutShort(name):
 			err = os.Remove(f.Shown(name))
-		case name == readmeFile && f.hasOwnersReadme():
-			delete(lacking, name)
-			foreign = true
-		case folders[name] || isAtOrBelow(name, list):
-			err = f.setAside(name)
 		default:
-			foreign = true
+			err = setAside(f.path, name)
 		}
 		if err != nil {
-			return nil, false, Explain(f.Shown(name), err)
+			return nil, Explain(f.Shown(name), err)
 		}
 	}
-	return lacking, foreign, removeEmptyFolders(f.Shown())
-}
-
-// foldersOf returns the folders that the listed files need.
-func foldersOf(list sums.List) map[string]bool {
-	folders := map[string]bool{}
-	for name := range list {
-		for above := path.Dir(name); above != "." && !folders[above]; above = path.Dir(above) {
-			folders[above] = true
-		}
-	}
-	return folders
-}
-
-// isAtOrBelow reports whether a file, or a folder above it, has the name of a listed file.
-func isAtOrBelow(name string, list sums.List) bool {
-	for ; name != "."; name = path.Dir(name) {
-		if _, listed := list[name]; listed {
-			return true
-		}
-	}
-	return false
-}
-
-const readmeFile = "README.md"
-
-// ourReadme matches the header of every README that dploda writes.
-var ourReadme = regexp.MustCompile(`\ntags: \[[^\]]*dploda`)
-
-// hasOwnersReadme reports whether share/ has a README that its owner has written. It stays, as in a sampled folder.
-func (f *Folder) hasOwnersReadme() bool {
-	content, err := disk.ReadRegular(f.Shown(readmeFile), 1<<24)
-	return err == nil && !ourReadme.Match(content)
+	return lacking, removeEmptyFolders(f.Shown())
 }
 
 // hashRegular hashes a file, and returns false for a link, and for all else that cannot be read as a file.
@@ -173,28 +124,6 @@ func (f *Folder) cutShort(name string) bool {
 	}
 	shown, err := disk.ReadRegular(f.Shown(name), int64(len(original)))
 	return err == nil && bytes.HasPrefix(original, shown)
-}
-
-// setAside moves a file from share/ into SetAsideFolder, where it replaces none.
-func (f *Folder) setAside(name string) error {
-	ending := path.Ext(name)
-	stem := strings.TrimSuffix(f.Private(SetAsideFolder, path.Base(name)), ending)
-	target := disk.Vacant(stem, ending, func([]byte) bool { return false })
-	if err := os.MkdirAll(filepath.Dir(target), 0o700); err != nil {
-		return err
-	}
-	err := disk.Rename(f.Shown(name), target)
-	if _, regular := hashRegular(f.Shown(name)); err == nil || !regular {
-		return err
-	}
-	// share/ is on another disk.
-	if _, err := copyFile(f.Shown(name), target); err != nil {
-		return err
-	}
-	if err := disk.SyncTree(filepath.Dir(target)); err != nil {
-		return err
-	}
-	return os.Remove(f.Shown(name))
 }
 
 // copyOut copies the listed originals into share/. The list of files goes first, so that a share which is left

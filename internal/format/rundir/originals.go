@@ -118,8 +118,7 @@ func (f *Folder) FinishStage(stage string) error {
 	return f.MarkDone(stage)
 }
 
-// Conclude frees the room of a complete run's originals, whose record stays. It keeps them while share/ has files of
-// somebody else's, so that a later call can complete it.
+// Conclude frees the room of a complete run's originals, whose record stays.
 func (f *Folder) Conclude() error {
 	gone := f.Private(originalsFolder, discarded)
 	if err := os.RemoveAll(gone); err != nil {
@@ -132,9 +131,6 @@ func (f *Folder) Conclude() error {
 		if err := f.copyAnew(f.written); err != nil {
 			return err
 		}
-	}
-	if f.handedOut.Foreign {
-		return nil
 	}
 	if err := disk.Rename(f.Share(), gone); err != nil { // so that a part of them is never taken for all
 		return err

@@ -71,7 +71,7 @@ func meddle(t *testing.T, share string, r *rand.Rand) string {
 	t.Helper()
 	names := []string{
 		"linear.safetensors", "mine.safetensors", "images/a/000000.png", "images/a/000002.png", "images", "report.html/a.png",
-		"privacy.json", sums.File, ".",
+		"privacy.json", "README.md", sums.File, ".",
 	}
 	path := filepath.Join(share, names[r.IntN(len(names))])
 	if r.IntN(3) == 0 {
@@ -143,7 +143,7 @@ func checkHandedOut(t *testing.T, f *Folder, written map[string]string, foreign 
 	}
 	d, err := list.Compare(f.Shown())
 	succeed(t, err)
-	if d.Missing != nil || d.Changed != nil || f.handedOut.Foreign != (d.Extra != nil) || f.keepsOriginals() != (d.Extra != nil) {
+	if d.Missing != nil || d.Changed != nil || d.Extra != nil || f.keepsOriginals() {
 		t.Errorf("%+v, and the run says %+v", d, f.handedOut)
 	}
 	kept := slices.Collect(maps.Values(contents(t, f.path)))
@@ -211,7 +211,7 @@ func TestAShareSurvivesACrashWhileItIsCopied(t *testing.T) {
 	putFile(t, f.Share("report.html"), "another page")
 	done, err := f.HandOut()
 	succeed(t, err)
-	if got := contents(t, f.Shown()); done.SetAside || done.Foreign || !maps.Equal(got, contents(t, f.Share())) {
+	if got := contents(t, f.Shown()); done.SetAside || !maps.Equal(got, contents(t, f.Share())) {
 		t.Errorf("share/ has %v: %+v", got, done)
 	}
 }
@@ -268,5 +268,23 @@ func TestNothingIsWrittenIntoAShare(t *testing.T) {
 	}
 	for _, path := range []string{f.path, f.Path("more"), received + "-more", filepath.Join(t.TempDir(), "share", "more")} {
 		succeed(t, RefuseInsideShare(path))
+	}
+}
+
+func TestACompleteShareIsClearedByTheRunsOwnRecord(t *testing.T) {
+	t.Parallel()
+	f, _ := takeUp(t, fitted(t).path)
+	_, err := f.HandOut()
+	succeed(t, err)
+	succeed(t, f.Conclude())
+	putFile(t, f.Shown("images", "real.png"), "a real image")
+	succeed(t, sums.Extend(f.Shown(), "images/real.png"))
+	moved, d, err := ClearShare(f.path)
+	succeed(t, err)
+	if moved != 1 || disk.Exists(f.Shown("images", "real.png")) || !slices.Equal(d.Changed, []string{sums.File}) {
+		t.Errorf("%d files were moved, and these differences remain: %+v", moved, d)
+	}
+	if got := contents(t, f.Private(SetAsideFolder)); got["images/real.png"] != "a real image" {
+		t.Errorf("set aside: %v", got)
 	}
 }

@@ -117,3 +117,8 @@ func (d *Differences) findRenamed(folder string, unseen List) {
 func (l List) Vouches(name string, content []byte) bool {
 	return sha256.Sum256(content) == l[name] || sha256.Sum256(UnixLines(content)) == l[name]
 }
+
+// Whole reports whether the folder has all that is listed, and nothing else but traces.
+func (d *Differences) Whole() bool {
+	return len(d.Extra)+len(d.Missing)+len(d.Changed)+len(d.Pointers)+len(d.Renamed) == 0
+}

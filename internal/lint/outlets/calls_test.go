@@ -322,7 +322,6 @@ var allowedCalls = map[string]string{
 	`coordinator: s.log.Warn("a replica did not take a file; it will fetch it", "replica", t.Replica, "cause", t.Err)`:                                                 freeText,
 
 	// The list of a share's files.
-	`internal/run/runner: l.obs.Note("waiting until another process frees the ledger, which must record this run's files; you may stop this command and repeat it later")`:           noImages,
-	`internal/run/runner: w.obs.Note("other files had taken the place of the run's own in share/: they are now in private/" + rundir.SetAsideFolder)`:                                "names no file",
-	`internal/run/runner: w.obs.Note("share/ holds files that the run did not write, and does not verify: remove those that 'dploda ledger verify' names, and repeat this command")`: "names no file",
+	`internal/run/runner: l.obs.Note("waiting until another process frees the ledger, which must record this run's files; you may stop this command and repeat it later")`: noImages,
+	`internal/run/runner: w.obs.Note("share/ held files that the run did not write: they are now in private/" + rundir.SetAsideFolder)`:                                    "names no file",
 }

@@ -15,7 +15,7 @@ import (
 
 // BoardPage returns the first page of the report that a run would have, if it began on the given day. limit is the
 // run's data domain, and sites are those of a joint run; either may be nil.
-func BoardPage(plan *runplan.Plan, limit *privacy.Domain, sites *privacy.Sites, day time.Time) ([]byte, error) {
+func BoardPage(plan *runplan.Plan, limit *privacy.Domain, outlook results.Outlook, sites *privacy.Sites, day time.Time) ([]byte, error) {
 	spec := plan.Spec
 	s, err := privacy.Planned(plan.Mechanisms, plan.LedgerUnit(), spec.Privacy.Delta, plan.Adjacency())
 	if err != nil {
@@ -35,7 +35,7 @@ func BoardPage(plan *runplan.Plan, limit *privacy.Domain, sites *privacy.Sites, 
 	planned := results.Report{
 		Name: spec.Name, Date: day.Format(time.DateOnly), Direct: s.Direct(), SyntheticImages: spec.Sample.Images,
 	}
-	return planned.BoardPage(s)
+	return planned.BoardPage(s, outlook)
 }
 
 // declare adds to a statement what the owner has declared, and what follows from that for a person.

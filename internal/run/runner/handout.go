@@ -24,10 +24,7 @@ func handOut(ctx context.Context, w workspace, out *report.Run, r recorder) erro
 		return err
 	}
 	if done.SetAside {
-		w.obs.Note("other files had taken the place of the run's own in share/: they are now in private/" + rundir.SetAsideFolder)
-	}
-	if done.Foreign {
-		w.obs.Note("share/ holds files that the run did not write, and does not verify: remove those that 'dploda ledger verify' names, and repeat this command")
+		w.obs.Note("share/ held files that the run did not write: they are now in private/" + rundir.SetAsideFolder)
 	}
 	if done.Dated {
 		w.obs.Note("share/ keeps birth times that tell the run's duration: hand out a copy (cp -r)")

@@ -71,17 +71,18 @@ def test_every_command_refuses_a_file_in_its_way() -> None:
             shutil.rmtree("out")
 
 
-def test_a_run_that_goes_on_keeps_the_files_in_its_share() -> None:
+def test_a_run_that_goes_on_sets_aside_the_files_in_its_share() -> None:
     tiny()
     assert dploda("run", "tiny.yaml", "--out", "out")[0] == 0
     for stage in "sample", "report":  # as if it had been killed before these marks
         os.remove(f"out/stages/{stage}")
-    mine = [f"share/{name}" for name in [*STRAYS, "README.md", "images/ring/000000.json"]]
-    assert beside(mine, "run tiny.yaml --out out")[0] == 0
-    assert dploda("ledger", "verify", "out/share")[0] != 0
+    mine = [*STRAYS, "README.md", "images/ring/000000.json"]
     for name in mine:
-        os.remove(f"out/{name}")
+        file = pathlib.Path("out/share", name)
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text("mine")
     assert dploda("run", "tiny.yaml", "--out", "out")[0] == 0 == dploda("ledger", "verify", "out/share")[0]
+    assert all(pathlib.Path("out/private/set-aside", name).read_text() == "mine" for name in mine)
 
 
 def test_a_comparison_keeps_other_plots() -> None:

@@ -83,9 +83,7 @@ def test_what_is_done_to_a_stopped_runs_share_is_not_vouched_for() -> None:
     assert must(*run, **SCORED).says("set-aside")
     now = files(folder)
     assert [name for name in own if now[name] != own[name] and "tfevents" not in name] == []
-    assert set(files(pathlib.Path("out/private/set-aside")).values()) == {real.read_bytes(), now["mine.safetensors"]}
-    assert Command("ledger", "verify", folder).refuses("extra: mine.safetensors")
-    (folder / "mine.safetensors").unlink()
+    assert set(files(pathlib.Path("out/private/set-aside")).values()) == {real.read_bytes(), pathlib.Path("mine.safetensors").read_bytes()}
     assert must("ledger", "verify", folder).says("the files are those that the run wrote")
 
 

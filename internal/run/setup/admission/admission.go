@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
@@ -22,6 +23,7 @@ type Preview struct {
 	Admitted bool            `json:"admitted"` // if the domain may have the images
 	Verdict  string          `json:"verdict"`
 	Facts    *privacy.Domain `json:"now,omitempty"` // nil unless the domain is registered
+	Repeats  bool            `json:"-"`             // the ledger has a run of the same config
 }
 
 // OnSite asks a copy of the site's ledger.
@@ -67,6 +69,10 @@ func tryRun(trial *ledger.Machine, r *runplan.Plan, id ledger.RunID) (p *Preview
 	if p.Facts, err = privacy.ShowDomain(trial.View(), d); err != nil {
 		return nil, err
 	}
+	hash := r.Spec.Hash()
+	p.Repeats = slices.ContainsFunc(trial.View().Runs, func(earlier ledger.RunView) bool {
+		return earlier.Admit.Domain == p.Name && fmt.Sprintf("%x", earlier.Admit.Spec[:]) == hash
+	})
 	if err := domain.SuitsUnits(d, r.LedgerAdjacency(), int64(r.Spec.Data.NominalSize)); err != nil {
 		p.Verdict = "this run would be refused: " + err.Error()
 		return p, nil

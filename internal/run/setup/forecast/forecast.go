@@ -46,9 +46,11 @@ type Forecast struct {
 	Work      Workload             `json:"work"`
 	Rates     *Rates               `json:"rates"` // null: not measured
 	Cluster   string               `json:"cluster,omitempty"`
-	HeldSigma float64              `json:"held_sigma,omitempty"` // of the config's own ε; rows say how many steps it allows
-	Division  []Share              `json:"division,omitempty"`   // of μ², at the config's own ε
-	Sites     *agreement.Agreement `json:"sites,omitempty"`      // of a joint run, at the config's own ε
+	HeldSigma float64              `json:"held_sigma,omitempty"`  // of the config's own ε; rows say how many steps it allows
+	Division  []Share              `json:"division,omitempty"`    // of μ², at the config's own ε
+	Sites     *agreement.Agreement `json:"sites,omitempty"`       // of a joint run, at the config's own ε
+	Epsilon   float64              `json:"epsilon"`               // the config's own
+	Domain    string               `json:"data_domain,omitempty"` // the ledger's verdict at the config's own ε
 	Rows      []Row                `json:"rows"`
 	Notes     []string             `json:"notes"`
 	BoardPage string               `json:"board_page,omitempty"` // the file for an ethics board, if one was written
@@ -62,13 +64,15 @@ type Forecast struct {
 	summaries      string // a line for each phase
 
 	// own is the run at the config's own ε, or nil with ownErr.
-	own    *runplan.Plan
-	ownErr error
-	domain *privacy.Domain
+	own     *runplan.Plan
+	ownErr  error
+	preview *admission.Preview
 }
 
-// Own returns the run at the config's own ε, and its data domain, which is nil unless a ledger has it.
-func (f *Forecast) Own() (*runplan.Plan, *privacy.Domain, error) { return f.own, f.domain, f.ownErr }
+// Own returns the run at the config's own ε, and what the ledger says of it, which is nil for public images.
+func (f *Forecast) Own() (*runplan.Plan, *admission.Preview, error) {
+	return f.own, f.preview, f.ownErr
+}
 
 // Row is one ε.
 type Row struct {
@@ -129,6 +133,7 @@ func New(ctx context.Context, spec *config.RunSpec, o Options) (*Forecast, error
 	held, heldErr := r.AtEpsilon(spec.Privacy.Epsilon)
 	f.own = held
 	f.ownErr = heldErr
+	f.Epsilon = spec.Privacy.Epsilon
 	if heldErr == nil {
 		f.HeldSigma = held.Training().NoiseMultiplier()
 		shares, err := Division(held)
@@ -170,6 +175,9 @@ func New(ctx context.Context, spec *config.RunSpec, o Options) (*Forecast, error
 		if err := f.cost(ctx, some, o); err != nil {
 			return nil, err
 		}
+	}
+	if err := f.judgeOwn(o); err != nil {
+		return nil, err
 	}
 	f.note(r, o)
 	return f, nil
@@ -222,23 +230,53 @@ func (f *Forecast) row(r *runplan.Plan, o Options) (Row, error) {
 			return row, err
 		}
 	}
+	preview, err := askLedger(r, o)
+	if err != nil {
+		return row, err
+	}
+	row.Domain = verdictOf(preview)
+	if r == f.own {
+		f.preview = preview
+	}
+	return row, nil
+}
+
+// askLedger says whether a run would be admitted; nil for one on images declared public.
+func askLedger(r *runplan.Plan, o Options) (*admission.Preview, error) {
 	var preview *admission.Preview
+	var err error
 	if o.Ledger != nil {
 		preview, err = o.Ledger.PreviewPlan(r)
 	} else {
 		preview, err = admission.OnSite(r, o.State)
 	}
-	if err != nil {
-		return row, err
-	}
-	if preview != nil && preview.Admitted && RefusedForNoise(r) {
+	if err == nil && preview != nil && preview.Admitted && RefusedForNoise(r) {
+		preview.Admitted = false
 		preview.Verdict = "enough budget is left, but this run would be refused for its noise, which exceeds the signal"
 	}
-	if preview != nil {
-		f.domain = preview.Facts
-		row.Domain = fmt.Sprintf("data domain %s: %s", preview.Name, preview.Verdict)
+	return preview, err
+}
+
+func verdictOf(preview *admission.Preview) string {
+	if preview == nil {
+		return ""
 	}
-	return row, nil
+	return fmt.Sprintf("data domain %s: %s", preview.Name, preview.Verdict)
+}
+
+// judgeOwn enters the verdict on the config as it stands. That is what 'dploda run' would be given, and its ε need not
+// be among the rows.
+func (f *Forecast) judgeOwn(o Options) error {
+	if f.ownErr != nil {
+		f.Domain = "this run would be refused: " + f.ownErr.Error()
+		return nil
+	}
+	var err error
+	if f.preview == nil {
+		f.preview, err = askLedger(f.own, o)
+	}
+	f.Domain = verdictOf(f.preview)
+	return err
 }
 
 // Cluster is machines that a run could have: one worker on each.

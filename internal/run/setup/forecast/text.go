@@ -71,8 +71,7 @@ func (f *Forecast) Text() string {
 	f.table(&b)
 	f.timing(&b)
 	b.WriteString("\n")
-	domain := f.Rows[0].Domain // said once if it is the same for all
-	same := !slices.ContainsFunc(f.Rows, func(r Row) bool { return r.Domain != domain })
+	same := !slices.ContainsFunc(f.Rows, func(r Row) bool { return r.Domain != f.Domain }) // then it is said once
 	for _, r := range f.Rows {
 		fmt.Fprintf(&b, "ε %g: %s%s\n", r.Epsilon, r.Label(), r.Advice)
 		if r.Membership != nil {
@@ -82,8 +81,10 @@ func (f *Forecast) Text() string {
 			fmt.Fprintf(&b, "  %s\n", r.Domain)
 		}
 	}
-	if same && domain != "" {
-		fmt.Fprintf(&b, "%s\n", domain)
+	if same && f.Domain != "" {
+		fmt.Fprintf(&b, "%s\n", f.Domain)
+	} else if f.Domain != "" {
+		fmt.Fprintf(&b, "\nat the config's own ε of %g, %s\n", f.Epsilon, f.Domain)
 	}
 	for _, n := range f.Notes {
 		fmt.Fprintf(&b, "note: %s\n", n)
