@@ -14,6 +14,18 @@ import (
 // ErrInUse is the error where another process holds the state directory.
 var ErrInUse = errors.New("is in use by another dploda process")
 
+// InUseError is ErrInUse with the directory and the process that holds it.
+type InUseError struct {
+	Dir string
+	PID string
+}
+
+func (e *InUseError) Error() string {
+	return fmt.Sprintf("the state directory %s %v (pid %s); wait until it ends or choose another with --state", e.Dir, ErrInUse, e.PID)
+}
+
+func (e *InUseError) Unwrap() error { return ErrInUse }
+
 // lockDirectory holds a state directory for one process.
 func lockDirectory(dir string) (*disk.Lock, error) {
 	path := filepath.Join(dir, "lock")
@@ -33,7 +45,7 @@ func lockDirectory(dir string) (*disk.Lock, error) {
 // notLocked explains why a state directory could not be locked.
 func notLocked(dir, holder string, err error) error {
 	if errors.Is(err, disk.ErrLocked) {
-		return fmt.Errorf("the state directory %s %w (pid %s); wait until it ends or choose another with --state", dir, ErrInUse, holder)
+		return &InUseError{Dir: dir, PID: holder}
 	}
 	return fmt.Errorf("the state directory %s cannot be locked, so that a second process could spend from the same ledger unseen: "+
 		"have its file system mounted with locks, or move the folder to this machine's disk: %w", dir, err)

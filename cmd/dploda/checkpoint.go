@@ -95,7 +95,7 @@ secret is not in it. It works without the site's own ledger.`,
 		},
 	}
 	f.registerStopped(cmd)
-	cmd.Flags().StringVar(&o.Run, "run", "", "the run's folder, whose identity and config are packed (default: the state folder's copy of them)")
+	cmd.Flags().StringVar(&o.Run, "run", "", "the run's folder, whose identity and config are packed, or its id, for the state folder's copy of them (the default)")
 	cmd.Flags().StringVar(&o.RunID, "run-id", "", "the id of the run, where the state folder has checkpoints of several")
 	return cmd
 }
@@ -110,10 +110,10 @@ func newCheckpointRestore() *cobra.Command {
 then goes on from it with the same config and images, under a new secret. A new cluster takes
 the folder over with 'dploda cluster start HOST --dir DIR --from-site NEW --from-run OUT'.
 
-Everything that the lost cluster may have charged after the checkpoint is counted as
+Everything that may have been charged after the checkpoint is counted as
 spent, for its outputs may have been seen. You say how much that is:
 
-  --newest            The cluster never made a newer checkpoint than the newest in the
+  --newest            No checkpoint was ever made after the newest in the
                       folder from which FILE was exported. Then at most as many charges
                       followed as its config allows between two (checkpoint_every), and
                       these are counted.
@@ -127,7 +127,7 @@ do not suffice for the steps that a phase lacks, it ends with fewer. Other runs 
 ledger has open are counted as if they had spent all that they reserved. Runs begun
 after the checkpoint are in no ledger: after one, restore from that run's checkpoint.
 
-The lost cluster must never run again, and FILE must be restored only once. The run's old
+Never use the old state folder again, and restore FILE only once. The run's old
 sampling secret, RUN.key in each old state folder that can still be read, is yours to destroy.`,
 		Args: oneArg("the exported checkpoint"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -144,7 +144,7 @@ sampling secret, RUN.key in each old state folder that can still be read, is you
 	}
 	f.register(cmd)
 	cmd.Flags().StringVar(&o.Run, "out", "", "a new run folder, which gets the run's identity, config and lists")
-	cmd.Flags().BoolVar(&o.Newest, "newest", false, "the cluster made no newer checkpoint")
+	cmd.Flags().BoolVar(&o.Newest, "newest", false, "no newer checkpoint was made")
 	cmd.Flags().StringVar(&o.Lost, "lost-charges", "", "how many charges may have followed the checkpoint, or all")
 	cmd.Flags().StringVar(&o.Reason, "reason", "", "why it was restored; it stays in the ledger")
 	return cmd

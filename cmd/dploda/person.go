@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/format/terminal"
@@ -61,13 +63,24 @@ func (f consentFlags) withdraw(p *statedir.Person, record func(tags.Withdrawal) 
 }
 
 // adviseOnPerson adds the way on to an error that says that it is unclear who is meant.
-func adviseOnPerson(err error) error {
+func adviseOnPerson(err error, state string) error {
 	if passed, ok := errors.AsType[*persons.PassedOn](err); ok {
 		var options []string
 		for _, run := range passed.Runs {
-			options = append(options, "--as-in "+run.String())
+			where := cmp.Or(statedir.Whereabouts(state, run), "the run whose share has this run_id in privacy.json")
+			options = append(options, fmt.Sprintf("--as-in %s  (%s)", run, where))
 		}
-		return terminal.Usage(fmt.Errorf("%w: give the person's images or, oldest run first, one of\n  %s", err, strings.Join(options, "\n  ")))
+		return terminal.Usage(fmt.Errorf("%w: add the person's images of that domain, or the run in which it was this person's, "+
+			"by its folder or its id. The oldest comes first:\n  %s", err, strings.Join(options, "\n  ")))
+	}
+	if unknown, ok := errors.AsType[*statedir.UnknownPath](err); ok {
+		if unknown.Grouped {
+			return fmt.Errorf("%w. For an erased folder, give the person's --id, or the path of a file that was in it", err)
+		}
+		return fmt.Errorf("%w. For an erased folder, give the path of each file that was in it", err)
+	}
+	if errors.Is(err, statedir.ErrForeignRun) {
+		return terminal.Usage(fmt.Errorf("nothing was withdrawn: %w. If the person has the same id there, add --namesakes same. If not, leave out that --as-in", err))
 	}
 	doubt, ok := errors.AsType[*persons.Doubtful](err)
 	if !ok {
@@ -82,9 +95,25 @@ func adviseOnPerson(err error) error {
 	case persons.Many:
 		advice = fmt.Sprintf("Withdraw one person at a time. If all of them are one person, add --units %d", doubt.Units)
 	case persons.HasNamesake:
-		advice = "If that is this person, add --namesakes same, or withdraw the person there first. If not, add --namesakes others"
+		advice = "If that is this person, add --namesakes same. If not, add --namesakes others"
 	}
 	return terminal.Usage(fmt.Errorf("nothing was withdrawn: %w. %s", err, advice))
+}
+
+// adviseOnBusyState replaces the usual advice on a state folder that is in use. Waiting would let a run go on reading
+// somebody who wants to withdraw, and another folder knows nothing of the person.
+func adviseOnBusyState(err error, withdrawing bool) error {
+	busy, ok := errors.AsType[*coordinator.InUseError](err)
+	if !ok {
+		return err
+	}
+	cause := fmt.Errorf("the state directory %s %w (pid %s)", busy.Dir, coordinator.ErrInUse, busy.PID)
+	const onCluster = "If it is a cluster's coordinator, leave it running and give --cluster"
+	if !withdrawing {
+		return fmt.Errorf("%w. Wait until it ends, or stop it with Ctrl-C and resume it afterwards. %s", cause, onCluster)
+	}
+	return fmt.Errorf("the person is not withdrawn: %w, which may still be reading them. "+
+		"Stop that run or sweep with Ctrl-C, withdraw, and then resume it. %s", cause, onCluster)
 }
 
 // personCommand completes a command that looks a person up, and withdraws that person unless withdraw is nil.
@@ -106,7 +135,7 @@ func personCommand(withdraw *consentFlags, cmd *cobra.Command) *cobra.Command {
 				err = withdraw.withdraw(p, record)
 			}
 			if err != nil {
-				return adviseOnPerson(err)
+				return adviseOnPerson(err, dir)
 			}
 			return f.show(cmd, p, p.Text())
 		}
@@ -132,14 +161,14 @@ func personCommand(withdraw *consentFlags, cmd *cobra.Command) *cobra.Command {
 			return err
 		}
 		events, dir, err := f.readLedger(cmd)
-		if err != nil {
-			return err
+		if err == nil {
+			err = answer(events, dir, func(w tags.Withdrawal) error { return statedir.Withdraw(ctx, dir, w) })
 		}
-		return answer(events, dir, func(w tags.Withdrawal) error { return statedir.Withdraw(ctx, dir, w) })
+		return adviseOnBusyState(err, withdraw != nil)
 	}
 	f.clusterFlags.register(cmd)
 	cmd.Flags().StringVar(&f.state, "state", "", "the site's state folder or, with --cluster, a coordinator's (default $XDG_STATE_HOME/dploda)")
 	cmd.Flags().StringArrayVar(&q.IDs, "id", nil, "the name that the data give the person's unit; repeat it if there are several")
-	cmd.Flags().StringVar(&q.AsIn, "as-in", "", "the run whose ids and paths are meant, if they were numbered anew between runs")
+	cmd.Flags().StringArrayVar(&q.AsIn, "as-in", nil, "the folder or id of the run whose ids and paths are meant, after a renumbering; one for each data domain")
 	return cmd
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/run/statedir"
+	"github.com/dploda/dploda/internal/system/disk"
+	"github.com/dploda/dploda/internal/testkit/histories"
 )
 
 func TestAPersonWithdrawsBeforeAnyRun(t *testing.T) {
@@ -93,7 +95,7 @@ func TestANightWithSingleImages(t *testing.T) {
 	h.must(os.RemoveAll(h.path("state")))
 	lost := h.state
 	h.state = h.path("restored")
-	if said := h.succeeds("checkpoint", "restore", "backup", "--lost-charges=0"); !strings.Contains(said, "the file has 1 withdrawal") {
+	if said := h.succeeds("checkpoint", "restore", "backup", "--lost-charges=0"); !strings.Contains(said, "1 unit of data domain images") {
 		t.Errorf("the restore says: %s", said)
 	}
 	h.succeeds("ledger", "export", "--out", "ledger.export")
@@ -108,4 +110,91 @@ func TestANightWithSingleImages(t *testing.T) {
 	h.refuses("second budget", "domain", "register", "images", "--epsilon=8", "--delta=1e-5", "--state", lost)
 	h.succeeds("run", "run.yaml", "--out", "second")
 	h.refuses("the restored one would count 0", "checkpoint", "restore", "backup", "--lost-charges=0", "--state", "again")
+}
+
+// says expects a command to succeed with a text.
+func (h *practice) says(want string, args ...string) {
+	h.t.Helper()
+	if said := h.succeeds(args...); !strings.Contains(said, want) {
+		h.t.Errorf("%s: %s, and not %q", args, said, want)
+	}
+}
+
+// eightPatients returns units with the ids p1 to p8. A shift passes each id on, and the scans begin at a number.
+func eightPatients(shift, firstScan int) []histories.Unit {
+	var units []histories.Unit
+	for n := range 8 {
+		units = append(units, histories.Unit{ID: fmt.Sprint("p", 1+(n+shift)%8), Scans: []int{firstScan + n}})
+	}
+	return units
+}
+
+// runOn finishes a run in the domain a, and returns its id.
+func (h *practice) runOn(units []histories.Unit) string {
+	h.t.Helper()
+	id, _, err := h.Run(histories.Run{Domain: "a", Cohort: 1, Slices: 1, Units: units})
+	h.must(err)
+	return id
+}
+
+func TestUndoingARestoreKeepsItsWithdrawals(t *testing.T) {
+	t.Parallel()
+	h := newPractice(t, "dploda")
+	id := h.runOn(eightPatients(0, 1))
+	h.succeeds("checkpoint", "export", "backup", "--run", id)
+	h.succeeds("domain", "withdraw", "a", "--id=p1")
+	said := h.succeeds("checkpoint", "restore", "backup", "--newest", "--state", "trial")
+	for _, want := range []string{"1 unit of data domain a", "are taken over", "old state folder"} {
+		if !strings.Contains(said, want) {
+			t.Errorf("the restore does not say %q: %s", want, said)
+		}
+	}
+
+	// The old folder is out of reach for the first withdrawal, and the advice is read before the second.
+	h.must(os.Rename(h.state, h.path("unmounted")))
+	h.succeeds("domain", "withdraw", "a", "--id=p2", "--state", "trial")
+	h.must(os.Rename(h.path("unmounted"), h.state))
+	h.refuses("delete that folder", "domain", "lookup", "a", "--id=p2")
+	h.succeeds("domain", "withdraw", "a", "--id=p3", "--state", "trial")
+	h.must(os.RemoveAll(h.path("trial")))
+	h.must(os.Remove(h.path("state", "dploda", "superseded")))
+	h.says(`"withdrawn": true`, "domain", "lookup", "a", "--json", "--id=p1", "--id=p2", "--id=p3")
+
+	// A restore from the wrong checkpoint is replaced as its note says, with no old folder to rely on.
+	h.must(os.RemoveAll(h.state))
+	h.succeeds("checkpoint", "restore", "backup", "--newest", "--state", "wrong")
+	h.succeeds("domain", "withdraw", "a", "--id=p4", "--state", "wrong")
+	h.must(os.RemoveAll(h.path("wrong", "ledger")))
+	h.succeeds("checkpoint", "restore", "backup", "--newest", "--state", "right")
+	h.says(`"withdrawn": true`, "domain", "lookup", "a", "--json", "--id=p4", "--state", "right")
+}
+
+func TestAStewardIsToldWhoIsMeant(t *testing.T) {
+	t.Parallel()
+	h := newPractice(t, "dploda")
+	h.runOn(eightPatients(0, 1))
+	h.says("if these 2 units are one person", "domain", "lookup", "a", "--id=p1", "--id=p2")
+	h.says("runs of data domain a have read somebody with the same id", "domain", "lookup", "b", "--id=p1")
+	h.refuses("For an erased folder, give the person's --id", "domain", "withdraw", "a", "gone/p1/")
+
+	lock, err := disk.TryLock(h.path("state", "dploda", "lock"), 0o600)
+	h.must(err)
+	h.refuses("Ctrl-C, withdraw, and then resume", "domain", "withdraw", "a", "--id=p1")
+	h.must(lock.Close())
+
+	h.runOn(eightPatients(1, 1))
+	h.refuses("run1, on the images in", "domain", "withdraw", "a", "--id=p4")
+	h.says("1 unit, by the id p4", "domain", "withdraw", "a", "--id=p4", "--as-in=run1")
+	h.says("already", "domain", "withdraw", "a", "--id=p4", "--as-in=run1")
+
+	h.refuses("--as-in", "domain", "withdraw", "b", "--id=p4", "--namesakes=same")
+	h.refuses("add --namesakes same", "domain", "withdraw", "b", "--id=p4", "--as-in=run1")
+	h.succeeds("domain", "withdraw", "b", "--id=p4", "--namesakes=same", "--as-in=run1")
+	h.says(`"withdrawn": false`, "domain", "lookup", "a", "--json", "--id=p4", "--as-in=run2")
+	h.says("withdrawn from data domain a too", "domain", "withdraw", "b", "--id=p7", "--unread", "--namesakes=same", "--as-in=run2")
+
+	_, _, err = h.Run(histories.Run{Domain: "b", Cohort: 1, Slices: 1, Units: eightPatients(0, 101)})
+	if err == nil || !strings.Contains(err.Error(), "There are 2 such units") {
+		t.Errorf("init says: %v", err)
+	}
 }

@@ -20,11 +20,21 @@ type Query struct {
 	Erased [][]tags.Tag
 	// AsIn is the run whose ids and paths are meant. It may be zero unless one of them has been passed on.
 	AsIn ledger.RunID
+	// AsElsewhere says the same of other data domains, with at most one run of each. Only SamePerson consults it.
+	AsElsewhere []ledger.RunID
 }
 
 // Found is what a register knows of a person.
 type Found struct {
 	Reads []Reading // in the order of the runs' admission
+	// Units counts those that the query matches. Only the owner knows whether several are one person.
+	Units int
+	// Namesakes are the other data domains that know somebody by one of the query's ids.
+	Namesakes []string
+	// AlsoIn are the other data domains in which a withdrawal takes such a person out.
+	AlsoIn []string
+	// Undecided are the other data domains in which a withdrawal leaves somebody who has a later id of the person.
+	Undecided []string
 	// Withdrawn says that all that the query names has withdrawn.
 	Withdrawn bool
 	// UnknownIDs and UnknownErased are the indices of those in the query that match nobody.
@@ -45,11 +55,12 @@ type Reading struct {
 
 // PassedOn is the error of an id or path that has been that of several persons.
 type PassedOn struct {
-	Runs []ledger.RunID // that have given it to somebody
+	Domain string
+	Runs   []ledger.RunID // that have given it to somebody
 }
 
 func (e *PassedOn) Error() string {
-	return "that id or path has belonged to different persons in different runs"
+	return fmt.Sprintf("in data domain %q, that id or path has belonged to different persons in different runs", e.Domain)
 }
 
 // Find says which runs have read a person. Its error is a *PassedOn.
@@ -87,7 +98,7 @@ func (t *table) search(q Query) (*search, error) {
 	s := &search{table: t, query: q, has: map[*person]bool{}, named: map[*person]bool{}}
 	s.takeImages()
 	for n, name := range q.IDs {
-		p, err := s.holder(t.ids[key{q.Domain, name}])
+		p, err := s.holder(q.Domain, t.ids[key{q.Domain, name}])
 		if err != nil {
 			return nil, err
 		}
@@ -96,6 +107,9 @@ func (t *table) search(q Query) (*search, error) {
 		}
 		s.take(p)
 		s.named[p] = true
+		for _, other := range t.namesakes(key{q.Domain, name}, func(p *person) bool { return len(p.reads) > 0 }) {
+			s.Namesakes = withName(s.Namesakes, other.domain)
+		}
 	}
 	if err := s.takeErased(); err != nil {
 		return nil, err
@@ -133,11 +147,31 @@ func (s *search) takeImages() {
 	}
 }
 
-// holder returns the person whom an id or a path means, or nil.
-func (s *search) holder(held lineage) (*person, error) {
+func withName(names []string, name string) []string {
+	if slices.Contains(names, name) {
+		return names
+	}
+	return append(names, name)
+}
+
+// meant returns the run whose ids and paths the query means in a data domain, or zero.
+func (s *search) meant(domain string) ledger.RunID {
+	if domain == s.query.Domain {
+		return s.query.AsIn
+	}
+	for _, run := range s.table.runs {
+		if run.Domain == domain && slices.Contains(s.query.AsElsewhere, run.ID) {
+			return run.ID
+		}
+	}
+	return ledger.RunID{}
+}
+
+// holder returns the person whom an id or a path of a data domain means, or nil.
+func (s *search) holder(domain string, held lineage) (*person, error) {
 	runs := s.table.runs
-	if s.query.AsIn != (ledger.RunID{}) {
-		held = slices.DeleteFunc(slices.Clone(held), func(h holding) bool { return h.run >= len(runs) || runs[h.run].ID != s.query.AsIn })
+	if meant := s.meant(domain); meant != (ledger.RunID{}) {
+		held = slices.DeleteFunc(slices.Clone(held), func(h holding) bool { return h.run >= len(runs) || runs[h.run].ID != meant })
 	}
 	holders := held.holders()
 	if len(holders) <= 1 {
@@ -146,13 +180,18 @@ func (s *search) holder(held lineage) (*person, error) {
 	if at := slices.IndexFunc(holders, func(p *person) bool { return s.has[p] }); at >= 0 {
 		return holders[at], nil
 	}
-	err := new(PassedOn)
+	return nil, s.passedOn(domain, held)
+}
+
+func (s *search) passedOn(domain string, held lineage) *PassedOn {
+	runs := s.table.runs
+	err := &PassedOn{Domain: domain}
 	for _, h := range held {
-		if h.run < len(runs) && !slices.Contains(err.Runs, runs[h.run].ID) {
+		if h.run < len(runs) && runs[h.run].Domain == domain && !slices.Contains(err.Runs, runs[h.run].ID) {
 			err.Runs = append(err.Runs, runs[h.run].ID)
 		}
 	}
-	return nil, err
+	return err
 }
 
 // takeErased takes the persons whose images had the query's paths.
@@ -181,7 +220,7 @@ func (s *search) takeErased() error {
 		if at := slices.IndexFunc(candidates, func(tag tags.Tag) bool { return paths[tag] != nil }); at >= 0 {
 			held = paths[candidates[at]]
 		}
-		p, err := s.holder(held)
+		p, err := s.holder(s.query.Domain, held)
 		if err != nil {
 			return err
 		}
@@ -197,6 +236,9 @@ func (s *search) takeErased() error {
 func (s *search) sumUp() {
 	units, fragments := map[int]int{}, map[int]int{} // by run; of fragments only the ids count
 	for _, p := range s.persons {
+		if !p.fragment || len(p.ids) > 0 || !s.query.Grouped {
+			s.Units++
+		}
 		for _, r := range p.reads {
 			switch {
 			case p.fragment:
@@ -325,7 +367,8 @@ func (s *search) checkTarget(consent Consent) error {
 			continue
 		}
 		units++
-		if !s.named[p] && len(p.ids) > 0 {
+		isNamesake := p.domain != q.Domain && slices.ContainsFunc(p.ids, func(id key) bool { return slices.Contains(q.IDs, id.tag) })
+		if !s.named[p] && len(p.ids) > 0 && !isNamesake {
 			unnamed++
 		}
 	}
@@ -353,25 +396,94 @@ func (s *search) idsToWithdraw(namesakes Namesakes) ([]key, error) {
 		ids = append(ids, id)
 	}
 	for _, p := range s.persons {
-		for _, id := range p.ids {
-			if t.ids[id].latest() == p {
-				ids = append(ids, id)
-			}
-		}
+		ids = append(ids, t.currentIDs(p)...)
 	}
 	var same []key
-	for _, id := range ids {
-		for _, other := range t.namesakes(id, func(p *person) bool { return !p.withdrawn && !s.has[p] }) {
-			switch {
-			case namesakes == 0:
+	for _, id := range s.idsInQuestion(ids) {
+		for _, other := range t.namesakes(id, s.isLeft) {
+			if namesakes == 0 {
 				return nil, &Doubtful{Doubt: HasNamesake, Domain: other.domain}
-			case namesakes == OtherPersons:
-			case len(t.ids[other].holders()) > 1: // only a query in that domain can say which of them is meant
-				return nil, &Doubtful{Doubt: HasNamesake, Domain: other.domain}
-			default:
-				same = append(same, other)
 			}
+			if namesakes == OtherPersons {
+				continue
+			}
+			theirs, err := s.takeNamesake(other)
+			if err != nil {
+				return nil, err
+			}
+			same = append(same, theirs...)
 		}
 	}
 	return append(ids, same...), nil
+}
+
+// isLeft reports whether somebody has not withdrawn, and is not about to.
+func (s *search) isLeft(p *person) bool { return !p.withdrawn && !s.has[p] }
+
+// idsInQuestion returns the ids that the owner's word on namesakes is about. These are the person's current ones, unless
+// the query has an id that was passed on. The owner then speaks of that id, and may not even know the later one, which
+// in another data domain may well be a stranger's.
+func (s *search) idsInQuestion(current []key) []key {
+	var asked []key
+	for _, name := range s.query.IDs {
+		asked = append(asked, key{s.query.Domain, name})
+	}
+	if !slices.ContainsFunc(asked, func(id key) bool { return !slices.Contains(current, id) }) {
+		return current
+	}
+	for _, id := range current {
+		if slices.Contains(asked, id) {
+			continue
+		}
+		for _, other := range s.table.namesakes(id, s.isLeft) {
+			s.Undecided = withName(s.Undecided, other.domain)
+		}
+	}
+	return asked
+}
+
+// takeNamesake adds whom an id of another data domain means, and returns the ids to withdraw for that.
+func (s *search) takeNamesake(id key) ([]key, error) {
+	held := s.table.ids[id]
+	p := held.latest()
+	ids := []key{id}
+	if len(held.holders()) > 1 {
+		var err error
+		p, err = s.holder(id.domain, held)
+		if err != nil {
+			return nil, err
+		}
+		if p == nil { // the run that the query names lacks the id
+			return nil, s.passedOn(id.domain, held)
+		}
+		s.take(p) // by the images, since the id may be a stranger's by now
+		ids = s.table.currentIDs(p)
+	}
+	if !p.withdrawn {
+		s.AlsoIn = withName(s.AlsoIn, id.domain)
+	}
+	return ids, nil
+}
+
+// currentIDs returns those of a person's ids that have not been passed on.
+func (t *table) currentIDs(p *person) []key {
+	return slices.DeleteFunc(slices.Clone(p.ids), func(id key) bool { return t.ids[id].latest() != p })
+}
+
+// CountWithdrawn returns the number of units that have withdrawn from each data domain.
+func CountWithdrawn(r Register) map[string]int {
+	t := newTable(r)
+	counts := map[string]int{}
+	for _, p := range t.persons {
+		switch {
+		case p.into != nil || !p.withdrawn:
+		case !p.fragment:
+			counts[p.domain]++
+		case len(p.ids) > 0:
+			counts[p.domain] += len(p.ids)
+		case !slices.Contains(t.domains, p.domain): // else they are images of somebody who is counted by the id
+			counts[p.domain] += len(p.images)
+		}
+	}
+	return counts
 }

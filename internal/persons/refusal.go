@@ -39,7 +39,7 @@ func (r Reason) Error() string {
 			"If it is somebody new, give it an id that nobody has had. If it is that person, add the earlier images to it, or take it out"
 	case Namesake:
 		return "a unit has the id of somebody who has withdrawn from another data domain. " +
-			"If it is that person, withdraw the id from this domain too. If not, give the unit another id"
+			"If it is that person, withdraw the id from this domain too, after registering the domain if it is new. If not, give the unit another id"
 	case WithdrawnImage:
 		return "another unit has an image or the id of a person who has withdrawn. " +
 			"Take that image out, or give the unit another id. If the unit is that person, or its run has begun, withdraw it too"

@@ -263,3 +263,42 @@ func TestAnErasedImageIsFoundByItsPath(t *testing.T) {
 		t.Errorf("a path of two images: %v", err)
 	}
 }
+
+func TestANamesakeOfSeveralHoldersIsNamedByARunOrAnImage(t *testing.T) {
+	r := registerOf("A:a B:b|A:b B:a")
+	consent := Consent{Unread: true, Namesakes: SamePerson}
+	byRun := ask("A:")
+	byRun.Domain = "b"
+	_, _, err := Withdraw(r, byRun, consent)
+	if passed, ok := errors.AsType[*PassedOn](err); !ok || passed.Domain != "a" || len(passed.Runs) != 2 {
+		t.Fatalf("without a run: %v", err)
+	}
+	byRun.AsElsewhere = []ledger.RunID{r.Runs[0].ID}
+	byImage := ask("A:a")
+	byImage.Domain = "b"
+	for _, q := range []Query{byRun, byImage} {
+		after := withdrawn(t, withdrawn(t, r, q, consent), q, consent)
+		if got := leftOut(after, runOn("A:b B:a")); got != "1" {
+			t.Errorf("left out: %q", got)
+		}
+		if counts := CountWithdrawn(after); counts["a"] != 1 || counts["b"] != 1 {
+			t.Errorf("counted: %v", counts)
+		}
+	}
+}
+
+func TestANamesakeHasTheIDThatWasAskedFor(t *testing.T) {
+	r := registerOf("A:a B:b|A:b B:a|A:x B:y")
+	r.Runs[2].Domain = "b"
+	q := ask("A:")
+	q.AsIn = r.Runs[0].ID
+	consent := Consent{Namesakes: SamePerson}
+	if _, found, _ := Withdraw(r, q, consent); !slices.Equal(found.Undecided, []string{"b"}) {
+		t.Errorf("undecided: %v", found.Undecided)
+	}
+	elsewhere := runOn("A:x B:y")
+	elsewhere.Domain = "b"
+	if got := leftOut(withdrawn(t, r, q, consent), elsewhere); got != "0" {
+		t.Errorf("left out: %q", got)
+	}
+}

@@ -85,7 +85,7 @@ func DescribeCheckpoints(l *salvage.Listing) string {
 // CheckpointExport says what to pack.
 type CheckpointExport struct {
 	State string // the state folder
-	Run   string // the run folder, whose identity and config go along; "" for the state folder's copy
+	Run   string // the run folder, whose identity and config go along; a run's id or "" for the state folder's copy
 	RunID string // needed where the state folder has checkpoints of several runs
 	Out   string // the file to write
 }
@@ -123,6 +123,10 @@ func ExportCheckpoint(o CheckpointExport) (*CheckpointFile, error) {
 	if err := refuseSuperseded(l.State); err != nil {
 		return nil, err // it lacks what the restored ledger has spent
 	}
+	if _, err := ledger.ParseRunID(o.Run); err == nil && o.RunID == "" && !disk.Exists(o.Run) { // other commands name a run by its id
+		o.RunID = o.Run
+		o.Run = ""
+	}
 	folder := o.Run
 	if folder == "" && filepath.Base(filepath.Dir(l.State)) == "private" { // demo and test runs keep their state in the run folder
 		folder = filepath.Join(l.State, "..", "..")
@@ -138,7 +142,7 @@ func ExportCheckpoint(o CheckpointExport) (*CheckpointFile, error) {
 			return nil, err
 		}
 	} else if o.Run != "" {
-		return nil, fmt.Errorf("the identity of the run folder cannot be read: %w", err)
+		return nil, fmt.Errorf("%s is neither the whole id of a run nor a run folder whose identity can be read: %w", o.Run, err)
 	}
 	b, notes, err := l.Export(o.RunID, given)
 	if err != nil {
@@ -219,7 +223,7 @@ type CheckpointRestore struct {
 
 // lost reads the operator's word.
 func (o CheckpointRestore) lost() (salvage.Lost, error) {
-	const say = "say how many charges may have followed the checkpoint: --newest if the cluster never made a newer one, else --lost-charges N, or --lost-charges all"
+	const say = "say how many charges may have followed the checkpoint: --newest if no newer one was ever made, else --lost-charges N, or --lost-charges all"
 	switch {
 	case o.Newest == (o.Lost != ""):
 		return salvage.Lost{}, terminal.Usage(errors.New(say))
@@ -281,9 +285,10 @@ func RestoreCheckpoint(o CheckpointRestore) (*Restored, error) {
 		o.Reason = fmt.Sprintf("the cluster was restored from its checkpoint after %d charges of %s", b.Checkpoint.Position.Charges, b.Checkpoint.Position.Phase)
 	}
 	r := &Restored{State: o.State, Run: b.Checkpoint.Position.Run, Notes: []string{
-		"the lost cluster must never run again: what it would spend is in no ledger",
+		"nothing may ever run from the old state folder again, on one machine or in a cluster: the restored ledger would not count it",
 		"the sampling secret of the steps so far was not destroyed: overwrite " + b.Checkpoint.Position.Run + ".key, and the .key files of other runs, in every old state folder that can still be read; with the ledger they tell who was in each sample",
-		"a run that began after this checkpoint is counted nowhere: if there was one, delete " + o.State + " and restore from a checkpoint of that run",
+		"a run that began after this checkpoint is counted nowhere: if there was one, run nothing from " + o.State + ", delete only " +
+			filepath.Join(o.State, "ledger") + ", and restore a checkpoint of that run into another folder, which takes over the withdrawals",
 	}}
 	if o.Run != "" {
 		if b.Identity == nil {
@@ -311,6 +316,7 @@ func RestoreCheckpoint(o CheckpointRestore) (*Restored, error) {
 		return nil, err
 	}
 	if b.SiteKey != nil { // else the ledger has only images that are declared public
+		r.Notes = append(r.Notes, describeWithdrawn(o.State))
 		r.Notes = append(r.Notes, succeed(o.State, olders)...)
 	}
 	for _, c := range r.Counted {

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/ledger"
@@ -65,7 +64,7 @@ func CoordinatorsFolder(cluster, state string) (string, error) {
 
 func (o Others) folders() []string {
 	return slices.DeleteFunc(localFolders(), func(dir string) bool {
-		if restored, err := os.ReadFile(filepath.Join(dir, supersededFile)); err == nil && sameSite(dir, strings.TrimSpace(string(restored))) {
+		if successorOf(dir) != "" {
 			return true // the restored one counts all that this one does, and is the one to name
 		}
 		return o.State != "" && sameSite(o.State, dir) || o.Cluster != "" && clusterOf(dir) == o.Cluster || len(tags.Versions(dir)) == 0

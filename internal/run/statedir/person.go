@@ -18,19 +18,24 @@ import (
 
 // Person is what a data domain's runs have read of one person. It is for the owner alone.
 type Person struct {
-	Domain string      `json:"domain"`
-	Runs   []PersonRun `json:"runs"`
+	Domain string `json:"domain"`
+	// Units counts those that the query matches. All figures are for one person who has them all.
+	Units int         `json:"units"`
+	Runs  []PersonRun `json:"runs"`
 	// EpsilonSpent is the least ε that is proved for all those runs together, for all the person's units; nil if none is.
 	EpsilonSpent *float64 `json:"epsilon_spent"`
 	Delta        float64  `json:"delta"`
 	// Budget is the ε that is promised for the person; nil if no run read the person, or no budget covers all of it.
 	Budget    *float64 `json:"epsilon_budget"`
 	Withdrawn bool     `json:"withdrawn"`
-	Notes     []string `json:"notes,omitempty"`
+	// Already says that a withdrawal has changed nothing.
+	Already bool     `json:"already_withdrawn,omitempty"`
+	Notes   []string `json:"notes,omitempty"`
 
 	register persons.Register
 	query    *taggedQuery
 	ids      []string
+	named    []string // what the query has matched by
 }
 
 // PersonRun is a run that has read a person, or was admitted to.
@@ -67,17 +72,32 @@ func LookUp(events [][]byte, state string, q Query) (*Person, error) {
 		return nil, err
 	}
 	if found.UnknownErased != nil {
-		return nil, fmt.Errorf("%s is not there, and no run of data domain %q has noted an image at that path", query.erased[found.UnknownErased[0]], name)
+		return nil, &UnknownPath{Path: query.erased[found.UnknownErased[0]], Domain: name, Grouped: query.Grouped}
 	}
 	p := &Person{
-		Domain: name, Runs: []PersonRun{}, Delta: d.Budget.Delta(), Withdrawn: found.Withdrawn, Notes: query.notes,
+		Domain: name, Units: found.Units, Runs: []PersonRun{}, Delta: d.Budget.Delta(), Withdrawn: found.Withdrawn, Notes: query.notes,
 		register: known.Register, query: query, ids: q.IDs,
 	}
+	p.named = namesOf(q, found)
 	p.explain(found)
 	if err := p.addUp(view, d, found.Reads); err != nil {
 		return nil, err
 	}
 	return p, nil
+}
+
+// namesOf returns the ids of a query that are known, and its files and folders.
+func namesOf(q Query, found persons.Found) []string {
+	var names []string
+	for n, id := range q.IDs {
+		if !slices.Contains(found.UnknownIDs, n) {
+			names = append(names, "the id "+id)
+		}
+	}
+	if len(q.Images) > 3 {
+		return append(names, terminal.Count(len(q.Images), "path"))
+	}
+	return append(names, q.Images...)
 }
 
 func (p *Person) note(format string, args ...any) {
@@ -89,7 +109,10 @@ func (p *Person) note(format string, args ...any) {
 // explain notes what the answer leaves open.
 func (p *Person) explain(found persons.Found) {
 	for _, n := range found.UnknownIDs {
-		p.note("no run has read anybody with the id %s", p.ids[n])
+		p.note("no run of data domain %s has read anybody with the id %s", p.Domain, p.ids[n])
+	}
+	for _, other := range found.Namesakes {
+		p.note("runs of data domain %s have read somebody with the same id, and are not counted here: look the id up there too", other)
 	}
 	if found.UnknownImages > 0 {
 		p.note("no run has read %s of those given. A converted copy is not recognised", terminal.Count(found.UnknownImages, "image"))
@@ -153,6 +176,15 @@ func (p *Person) addUp(view ledger.View, d ledger.DomainView, reads []persons.Re
 // Text is the answer for people.
 func (p *Person) Text() string {
 	var t terminal.Table
+	if p.Units > 0 {
+		t.Row("found", "%s, by %s", terminal.Count(p.Units, "unit"), strings.Join(p.named, " and "))
+	}
+	whom := "this person"
+	condition := ""
+	if p.Units > 1 {
+		whom = fmt.Sprintf("these %d units", p.Units)
+		condition = fmt.Sprintf("if %s are one person (otherwise look up each): ", whom)
+	}
 	if len(p.Runs) == 0 {
 		t.Row("read by", "no run of data domain %s", p.Domain)
 	}
@@ -169,16 +201,20 @@ func (p *Person) Text() string {
 	switch {
 	case len(p.Runs) == 0:
 	case p.EpsilonSpent == nil:
-		t.Row("in all", "no ε is proved: each run's holds by itself, but a run may have been chosen after another's results, and no budget covers this person")
+		t.Row("in all", "%sno ε is proved: each run's holds by itself, but a run may have been chosen after another's results, "+
+			"and no budget covers such a person", condition)
 	case p.Budget == nil:
-		t.Row("in all", "at most ε %s at δ %g; the budget, which is for one unit, does not cover this person", privacy.Up(*p.EpsilonSpent), p.Delta)
+		t.Row("in all", "%sat most ε %s at δ %g; the budget, which is for one unit, does not cover such a person",
+			condition, privacy.Up(*p.EpsilonSpent), p.Delta)
 	case *p.EpsilonSpent == *p.Budget:
 		t.Row("in all", "at most the budget of ε %g at δ %g, also with all later runs", *p.Budget, p.Delta)
 	default:
 		t.Row("in all", "at most ε %s at δ %g; with all later runs, at most the budget of ε %g", privacy.Up(*p.EpsilonSpent), p.Delta, *p.Budget)
 	}
-	if p.Withdrawn {
-		t.Row("withdrawn", "no further step of any run reads this person; what runs have released stays as it is")
+	if p.Already {
+		t.Row("withdrawn", "already, so nothing has changed: no further step of any run reads %s", whom)
+	} else if p.Withdrawn {
+		t.Row("withdrawn", "no further step of any run reads %s; what runs have released stays as it is", whom)
 	}
 	for _, note := range p.Notes {
 		t.Row("note", "%s", note)
@@ -198,8 +234,14 @@ func (p *Person) unknown(found persons.Found) string {
 	return "the id " + strings.Join(ids, ", ")
 }
 
+// ErrForeignRun says that a withdrawal names a run that has no bearing on it.
+var ErrForeignRun = errors.New("a run of another data domain says nothing about who has an id in this one")
+
 // Withdraw passes the person's withdrawals to record. Its error may wrap a *persons.Doubtful.
 func (p *Person) Withdraw(consent persons.Consent, record func(tags.Withdrawal) error) error {
+	if p.query.AsElsewhere != nil && consent.Namesakes != persons.SamePerson {
+		return ErrForeignRun
+	}
 	all, found, err := persons.Withdraw(p.register, p.query.Query, consent)
 	if doubt, ok := errors.AsType[*persons.Doubtful](err); ok && doubt.Doubt == persons.Nobody {
 		return fmt.Errorf("%s: %w", p.unknown(found), err)
@@ -212,12 +254,25 @@ func (p *Person) Withdraw(consent persons.Consent, record func(tags.Withdrawal) 
 			return err
 		}
 	}
+	p.Already = found.Withdrawn && len(found.UnknownIDs)+found.UnknownImages+len(found.AlsoIn) == 0
 	p.Withdrawn = true
+	for _, other := range found.Undecided {
+		p.note("this person got another id later, and data domain %s goes on reading somebody with that one. "+
+			"If it uses the later ids, withdraw the person there too", other)
+	}
+	for _, other := range found.AlsoIn {
+		p.note("the person is now withdrawn from data domain %s too", other)
+	}
 	return nil
 }
 
-// Withdraw records a withdrawal in the ledger's state folder of one machine.
+// Withdraw records a withdrawal in the ledger's state folder of one machine, and in the folders that this one has superseded.
 func Withdraw(ctx context.Context, dir string, w tags.Withdrawal) error {
-	_, err := changeDomain(dir, w.Domain, func(store *coordinator.Store) error { return store.Withdraw(ctx, w) })
+	_, err := changeDomain(dir, w.Domain, func(store *coordinator.Store) error {
+		if err := store.Withdraw(ctx, w); err != nil {
+			return err
+		}
+		return handBack(dir)
+	})
 	return err
 }

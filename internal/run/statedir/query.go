@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/data/tags"
 	"github.com/dploda/dploda/internal/format/terminal"
 	"github.com/dploda/dploda/internal/persons"
+	"github.com/dploda/dploda/internal/run/statedir/salvage"
 )
 
 // Query names one person of a data domain.
@@ -22,7 +23,8 @@ type Query struct {
 	Domain string
 	IDs    []string // as the data name the person's units
 	Images []string // files, and folders of them. A file may have been erased.
-	AsIn   string   // the beginning of the id of the run whose ids and paths are meant, or ""
+	// AsIn names the runs whose ids and paths are meant, at most one of each data domain: by a folder, or an id's beginning.
+	AsIn []string
 }
 
 // taggedQuery is a Query as the register takes it.
@@ -53,17 +55,60 @@ func (q Query) tag(known *Known, d ledger.DomainView) (*taggedQuery, error) {
 	if len(q.Images) > 0 && len(t.Images)+len(t.Erased) == 0 {
 		return nil, errors.New("all of these images have one flat colour, so that nothing tells whose they are")
 	}
-	if q.AsIn == "" {
-		return t, nil
+	named := map[string]bool{}
+	for _, name := range q.AsIn {
+		run, err := runCalled(known.Runs, name)
+		if err != nil {
+			return nil, err
+		}
+		if named[run.Domain] {
+			return nil, terminal.Usage(fmt.Errorf("two runs of data domain %q are named, and only one can say who is meant", run.Domain))
+		}
+		named[run.Domain] = true
+		if run.Domain == t.Domain {
+			t.AsIn = run.ID
+		} else {
+			t.AsElsewhere = append(t.AsElsewhere, run.ID)
+		}
 	}
-	runs := slices.DeleteFunc(slices.Clone(known.Runs), func(r persons.Run) bool {
-		return r.Domain != t.Domain || !strings.HasPrefix(r.ID.String(), q.AsIn)
-	})
-	if len(runs) != 1 {
-		return nil, terminal.Usage(fmt.Errorf("%q is not the id of one run of data domain %q", q.AsIn, t.Domain))
-	}
-	t.AsIn = runs[0].ID
 	return t, nil
+}
+
+// runCalled returns the run with a folder, or with an id that begins so.
+func runCalled(all []persons.Run, name string) (persons.Run, error) {
+	prefix := name
+	if _, id, err := ReadIdentity(name); err == nil {
+		prefix = ledger.RunID(id).String()
+	}
+	runs := slices.DeleteFunc(slices.Clone(all), func(r persons.Run) bool { return !strings.HasPrefix(r.ID.String(), prefix) })
+	if name == "" || len(runs) != 1 {
+		return persons.Run{}, terminal.Usage(fmt.Errorf("%q is neither the folder nor the id of one run in this ledger", name))
+	}
+	return runs[0], nil
+}
+
+// Whereabouts says where a run and its images last were. It returns "" if the state folder does not tell.
+func Whereabouts(state string, run ledger.RunID) string {
+	at, err := salvage.ReadPlaces(state, run)
+	switch {
+	case err != nil || at.Run == "":
+		return ""
+	case at.Data == "":
+		return "the run in " + at.Run
+	}
+	return fmt.Sprintf("the run in %s, on the images in %s", at.Run, at.Data)
+}
+
+// UnknownPath is the error of a path that neither exists nor was a file that a run has noted. Runs note no folders.
+type UnknownPath struct {
+	Path    string
+	Domain  string
+	Grouped bool // the domain's units have ids
+}
+
+func (e *UnknownPath) Error() string {
+	return fmt.Sprintf("%s is not there, and data domain %q knows no file of that path. A run may have read the person all the same, "+
+		"since runs note the paths of files, and not of folders", e.Path, e.Domain)
 }
 
 // addPlace adds the image in a file, those in a folder, or the path of an erased one.

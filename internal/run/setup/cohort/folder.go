@@ -3,6 +3,7 @@ package cohort
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/data/problem"
@@ -72,21 +73,31 @@ func (f *folder) decide(cohort int, reads func(unit int) bool) persons.Verdict {
 	return verdict
 }
 
+// mostNamesakes is the number of units that one refusal names.
+const mostNamesakes = 20
+
 // explain returns a refusal, which may be nil, as a problem with an example.
 func (f *folder) explain(r *persons.Refusal) error {
 	if r == nil {
 		return nil
 	}
-	example := ""
+	var paths []string
 	concerned := r.Images()
 	for _, u := range f.units {
 		at := slices.IndexFunc(u.Images, func(i tags.Image) bool {
 			return !i.PassedOver && slices.ContainsFunc(append(slices.Clip(i.Likenesses), i.Stored), func(tag tags.Tag) bool { return tags.Has(concerned, tag) })
 		})
 		if at >= 0 {
-			example = ". One of those concerned is " + f.image(u.Images[at]).path()
-			break
+			paths = append(paths, f.image(u.Images[at]).path())
 		}
+	}
+	example := ""
+	switch {
+	case len(paths) > 1 && r.Reason == persons.Namesake: // each needs a decision of its own
+		shown := paths[:min(len(paths), mostNamesakes)]
+		example = fmt.Sprintf(". There are %d such units, with images such as %s", len(paths), strings.Join(shown, ", "))
+	case len(paths) > 0:
+		example = ". One of those concerned is " + paths[0]
 	}
 	switch r.Reason {
 	case persons.OtherDomain:
