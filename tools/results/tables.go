@@ -57,7 +57,7 @@ var forms = map[string]form{
 		}
 		return []string{fmt.Sprintf("%s | %d | %d | %.0f | %s | %.0f", r.Title, r.Units, r.side(), r.Synthetic.CNN, strict, r.Real.CNN)}
 	}},
-	"worth": {"set | private images | private classifier | synthetic images | real images | worth | adds", func(r record) []string {
+	"worth": {"set | private images | direct classifier | synthetic images | real images | worth | adds", func(r record) []string {
 		return []string{fmt.Sprintf("%s | %d | %.0f | %.0f | %.0f | %d | %+.1f", r.Title, r.Units, r.Private, r.Synthetic.Probe, r.Real.Probe, r.Worth.RealImages, r.Worth.Added)}
 	}},
 	"full": {"set | units | pixels | images | cnn | probe | distance | reverse | minutes", func(r record) []string {
