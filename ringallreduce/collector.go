@@ -5,8 +5,7 @@ import (
 	"slices"
 )
 
-// Collector assembles the vector from the finished segments of all ranks: the
-// receiving end of the seam after a reduce-scatter.
+// Collector assembles the whole vector from the finished segments that the ranks hold after a reduce-scatter.
 type Collector[T Number] struct {
 	layout
 	vector  []T
@@ -29,8 +28,8 @@ func NewCollector[T Number](c Config, n int) (*Collector[T], error) {
 	return k, nil
 }
 
-// Step takes a chunk that rank sent and reports whether it was one that was
-// waited for. Others change nothing.
+// Step takes a chunk that rank sent, and reports whether the collector was waiting for it. A duplicate, or a chunk
+// outside that rank's finished segment, changes nothing.
 func (k *Collector[T]) Step(rank int, c wire.Chunk, payload []byte) bool {
 	if c.Phase != wire.Segment || c.Hop != 0 || int(c.Segment) != OwnedBy(rank, k.ranks) || !k.holds(c, payload) || k.seen[c.Segment][c.Index] {
 		return false

@@ -20,8 +20,7 @@
 // the one place where chunks leave a process; workers wrap either with one that
 // seals (package seal), which changes nothing else.
 //
-// A rank that dies leaves its neighbours waiting; they never give up on their
-// own. Whoever watches the ranks cancels the context of each and starts a new
-// generation. Chunks of other generations and attempts, duplicates and garbage
-// are ignored.
+// A generation is one try at a sum with a fixed ring of ranks. A rank that dies leaves its neighbours waiting, and
+// Run has no timeout. The caller must therefore watch the ranks, cancel the context of each, and start a new
+// generation. Duplicates, garbage, and chunks of other generations or attempts are ignored.
 package ringallreduce

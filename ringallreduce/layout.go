@@ -15,13 +15,13 @@ func SegmentBounds(n, ranks, s int) (lo, hi int) {
 // OwnedBy is the segment that rank holds finished after a reduce-scatter.
 func OwnedBy(rank, ranks int) int { return (rank + 1) % ranks }
 
-// layout is how one generation cuts its vectors; the same at every rank.
+// layout says how one generation cuts its vectors into segments and chunks. It is the same at every rank.
 type layout struct {
 	model  wire.Chunk // what all chunks have in common
-	n      int        // numbers of a vector
+	n      int        // the length of a vector
 	ranks  int
 	filled int // segments that are not empty
-	per    int // numbers of a whole chunk
+	per    int // how many numbers a full chunk holds
 }
 
 func newLayout(c Config, t wire.Type, n int) layout {

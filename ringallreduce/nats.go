@@ -11,7 +11,8 @@ import (
 	"github.com/dploda/dploda/internal/network/wire"
 )
 
-// maxEarly bounds what is kept of generations that this rank has not begun.
+// maxEarly bounds the bytes that a Mailbox keeps for generations that this rank has not begun. It also bounds the
+// queue of frames that a Direct has yet to write.
 const maxEarly = 512 << 20
 
 // Mailbox receives a worker's chunks over NATS from before its first ring, so
@@ -23,15 +24,16 @@ type Mailbox struct {
 	subjects wire.Subjects
 	worker   string
 	early    []*nats.Msg // of generations above the current one
-	bytes    int         // of early
+	bytes    int         // the total size of early
 }
 
 // Subjects begin with the name of what is summed, "dp.NAME.": rings of several names do not hear
 // one another.
 type Subjects = wire.Subjects
 
-// NewMailbox subscribes to the worker's chunks. Names, of workers too, are letters, digits, '-'
-// and '_'. Where a neighbour has another connection, flush conn before it begins.
+// NewMailbox subscribes to the worker's chunks. The names of subjects and workers may hold letters, digits, '-' and
+// '_'. If a neighbour uses another connection, flush conn before that neighbour begins, because the server drops
+// chunks until it knows of the subscription.
 func NewMailbox(conn *nats.Conn, subjects wire.Subjects, worker string) (*Mailbox, error) {
 	sub, err := conn.SubscribeSync(subjects.RingTo(worker))
 	if err == nil {

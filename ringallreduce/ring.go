@@ -16,8 +16,7 @@ const (
 	AllReduce                          // both; each rank ends with the whole sum
 )
 
-// Config places one rank in one generation of a ring. All ranks must have the
-// same but for Rank.
+// Config places one rank in one generation of a ring. All ranks must have the same Config, apart from Rank.
 type Config struct {
 	Operation   Operation
 	Rank, Ranks int // Ranks is 1 to wire.MaxRanks
@@ -25,9 +24,9 @@ type Config struct {
 	Step        uint64
 	Attempt     uint32
 	ChunkSize   int // bytes of a chunk's payload; 0 means wire.ChunkSize, the largest
-	// Segments is how many ranks end with a segment that is not empty, evenly spread over the ring;
-	// 0 means all. Each costs Ranks-1 messages at least, so a short vector in a long ring wants
-	// few. With fewer than Ranks, SegmentBounds does not apply.
+	// Segments is how many ranks end with a segment that is not empty; 0 means all. These ranks are spread evenly
+	// over the ring. Each such segment costs at least Ranks-1 messages, so a short vector in a long ring should
+	// have few. With fewer segments than Ranks, SegmentBounds does not apply.
 	Segments int
 }
 
@@ -66,9 +65,8 @@ type Ring[T Number] struct {
 	effects []Effect
 }
 
-// New makes the state machine of one rank. It sums into vector in place; what
-// the vector holds outside the rank's finished segments afterwards are partial
-// sums.
+// New makes the state machine of one rank, which sums into vector in place. Afterwards, the numbers outside the
+// rank's finished segments are partial sums.
 func New[T Number](c Config, vector []T) (*Ring[T], error) {
 	if err := c.validate(len(vector)); err != nil {
 		return nil, err
@@ -115,9 +113,8 @@ func (r *Ring[T]) Start() []Effect {
 	return out
 }
 
-// Step takes one received chunk and returns what follows from it, valid until
-// the next Step. A chunk that does not belong here, or belonged and came before,
-// changes nothing.
+// Step takes one received chunk and returns its effects, which are valid until the next Step. A duplicate, or a
+// chunk that this rank does not expect, changes nothing.
 func (r *Ring[T]) Step(c wire.Chunk, payload []byte) []Effect {
 	r.effects = r.effects[:0]
 	if !r.expects(c, payload) {
@@ -151,7 +148,7 @@ func (r *Ring[T]) Step(c wire.Chunk, payload []byte) []Effect {
 	return r.effects
 }
 
-// expects holds a chunk against everything that this rank knows of the ring.
+// expects reports whether a chunk fits this ring's layout and operation, and is at the hop that leads to this rank.
 func (r *Ring[T]) expects(c wire.Chunk, payload []byte) bool {
 	if !r.holds(c, payload) {
 		return false

@@ -17,30 +17,29 @@ import (
 
 const (
 	ringProtocol = "dploda-ring/1" // ALPN
-	welcome      = "\n"            // what the listening side writes, once, to a worker that it admits
-	receipt      = '.'             // and for each frame that it has received
-	busy         = ','             // now and then while it has no room for the next
+	welcome      = "\n"            // the listening side writes this once to a worker that it admits
+	receipt      = '.'             // the listening side writes this for each frame that it has received
+	busy         = ','             // the listening side repeats this while it has no room for a frame
 
 	handshakeTimeout = 5 * time.Second
-	// maxSilence is how long a neighbour may say nothing while frames are on their way
-	// to it: one that is busy says so five times as often.
+	// maxSilence is how long a neighbour may stay silent while frames are on their way to it. A neighbour that has
+	// no room writes busy five times in that period, so that it is not taken for dead.
 	maxSilence   = 5 * time.Second
 	writeTimeout = 10 * time.Second // of an answer
 	// lingerTimeout is how long a connection that is no longer used may take to
 	// deliver what was sent over it.
 	lingerTimeout = 2 * time.Second
 
-	// maxQueued bounds the frames that are kept for each connection, those of
-	// generations not yet begun included. The rest waits at its sender, whose
-	// own queue is bounded by the vector.
+	// maxQueued bounds the received frames that are kept for each connection, including those of generations not
+	// yet begun. Further frames wait at their sender, which never has more than its vector to send.
 	maxQueued = 64
 	// maxFree bounds the buffers that are kept for reuse (64 MiB).
 	maxFree = 1024
 	// perPeer is how many connections a neighbour may have: its current one and
 	// one whose last frames are still being read.
 	perPeer = 2
-	// maxStrangers bounds the connections that have not shown a certificate. Beyond it
-	// the oldest gives way: who means to speak has long finished.
+	// maxStrangers bounds the connections that have not yet shown a certificate. At the limit the oldest is closed,
+	// because a real neighbour would have finished its handshake long before.
 	maxStrangers = 1024
 )
 
@@ -52,20 +51,20 @@ type Neighbour struct{ Name, Address string }
 // a Mailbox it receives from before its first ring, so that a neighbour that
 // begins a generation earlier loses nothing, and it serves one ring at a time.
 //
-// What a rank sends is queued and written by a goroutine of its own: Send never
-// waits for a neighbour, and so a ring in which all ranks send cannot lock.
+// What a rank sends is queued, and a separate goroutine writes it. Send therefore never waits for a neighbour, and
+// a ring in which all ranks send at once cannot deadlock.
 type Direct struct {
 	identity *certs.Identity
 	listener net.Listener
-	cancel   context.CancelFunc // of what accepts and reads
+	cancel   context.CancelFunc // stops the goroutines that accept and read
 	silence  time.Duration
 	accepts  sync.WaitGroup
 	writes   sync.WaitGroup
 	arrived  chan struct{} // of capacity 1: look again
 
 	mu     sync.Mutex
-	room   sync.Cond  // a queue has room, or its connection is closed
-	place  place      // begun last; what is older is dropped
+	room   sync.Cond  // signalled when a queue has room, or its connection is closed
+	place  place      // the newest generation and attempt begun; older frames are dropped
 	fresh  []net.Conn // in handshake, the oldest first
 	in     []*incoming
 	out    *outgoing // to the current next rank
@@ -74,14 +73,14 @@ type Direct struct {
 	closed bool
 }
 
-// NewDirect serves the ring's connections from listener, which it owns. Identities are those of a
-// dploda cluster: other programs write a Link over connections of their own.
+// NewDirect serves the ring's connections from listener, which it owns. It needs the certificates of a dploda
+// cluster; other programs should implement Link over their own connections.
 func NewDirect(listener net.Listener, identity *certs.Identity) *Direct {
 	ctx, cancel := context.WithCancel(context.Background())
 	d := &Direct{identity: identity, listener: listener, cancel: cancel, silence: maxSilence, arrived: make(chan struct{}, 1)}
 	d.room.L = &d.mu
 	config := identity.ServerTLS([]string{ringProtocol}, certs.Worker)
-	config.DynamicRecordSizingDisabled = true // chunks are long; short records cost
+	config.DynamicRecordSizingDisabled = true // chunks are long, and short TLS records would slow them
 	d.accepts.Go(func() { d.accept(ctx, config) })
 	return d
 }
@@ -121,9 +120,9 @@ func (d *Direct) dropOld() {
 	d.room.Broadcast()
 }
 
-// Flush returns when the next rank has received all that was sent to it, or says
-// why it cannot: a rank that has all that it waits for does not notice otherwise
-// that its neighbour does not get what it must.
+// Flush waits until the next rank has received all that was sent to it, or returns the reason why it cannot. Send
+// only queues, so without Flush a rank that has finished its own part would not notice that its last chunks were
+// lost.
 func (d *Direct) Flush(ctx context.Context) error {
 	for {
 		d.mu.Lock()
@@ -147,9 +146,8 @@ func (d *Direct) Flush(ctx context.Context) error {
 	}
 }
 
-// Abort ends what was begun last at once: the connection to the next rank is
-// closed with what waits to be written to it, and what was received is dropped. A
-// generation after it dials anew.
+// Abort ends the current generation at once. It closes the connection to the next rank, and drops all frames that
+// wait to be written or were received for it. The next generation dials a new connection.
 func (d *Direct) Abort() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -158,7 +156,7 @@ func (d *Direct) Abort() {
 		d.out.leave()
 		d.out = nil
 	}
-	d.place.attempt++ // of the generation that ended, nothing is due any more
+	d.place.attempt++ // frames of the aborted attempt now count as old
 	d.dropOld()
 }
 
@@ -191,7 +189,7 @@ func (d *Direct) Close() {
 	d.wake() // a Receive under way ends
 }
 
-// wake makes Receive look again.
+// wakes Receive and Flush; its capacity is 1
 func (d *Direct) wake() {
 	select {
 	case d.arrived <- struct{}{}:
@@ -232,7 +230,7 @@ var (
 	errOld    = errors.New("ring: a newer generation has begun")
 )
 
-// state says whether the link may still be used. It wants the lock.
+// state returns why the link may not be used, or nil. The caller must hold Direct.mu.
 func (l *directLink) state() error {
 	switch d := l.direct; {
 	case d.closed:
@@ -318,9 +316,8 @@ func (l *directLink) take() ([]byte, error) {
 	return nil, nil
 }
 
-// incoming is a connection from a worker that has this one as its next rank. A
-// worker's generations only rise, so its frames come in their order and one
-// that is early blocks none that is due.
+// incoming is a connection from a worker that has this one as its next rank. A worker's generations only rise, so a
+// frame of a future generation never stands in the queue before a frame of the current one.
 type incoming struct {
 	peer   string
 	conn   net.Conn
@@ -368,7 +365,7 @@ func (d *Direct) accept(ctx context.Context, config *tls.Config) {
 			d.fresh = slices.DeleteFunc(d.fresh, func(c net.Conn) bool { return c == conn })
 			d.mu.Unlock()
 			if err != nil {
-				return // the other side says why
+				return // the dialling side reports the failure
 			}
 			peer, err := d.identity.ConnectionPeer(secure.ConnectionState())
 			if err != nil {
@@ -430,8 +427,7 @@ func answer(to io.Writer, conn net.Conn, b []byte) {
 	}
 }
 
-// sayBusy tells the other side, until the returned function is called, that this one
-// lives and has no room.
+// sayBusy keeps telling the sender that this side is alive but has no room, until the returned function is called.
 func (d *Direct) sayBusy(to io.Writer, conn net.Conn) (ready func()) {
 	stop := make(chan struct{})
 	var saying sync.WaitGroup
@@ -453,7 +449,8 @@ func (d *Direct) sayBusy(to io.Writer, conn net.Conn) (ready func()) {
 	}
 }
 
-// admit takes a connection in. A peer's oldest makes way for its third.
+// admit adds a connection. If its peer already has perPeer connections, the oldest is closed and its frames
+// dropped.
 func (d *Direct) admit(in *incoming) {
 	var oldest *incoming
 	n := 0

@@ -14,15 +14,15 @@ import (
 	"github.com/dploda/dploda/internal/network/certs"
 )
 
-// outgoing is the connection to a next rank and what waits to be written to it.
-// Its fields are Direct.mu's.
+// outgoing is the connection to a next rank, with the frames that wait to be written to it. Direct.mu guards its
+// fields.
 type outgoing struct {
 	to         Neighbour
 	queue      []frame
 	conn       net.Conn      // once it is dialled
 	unreceived int           // frames that were sent and not answered with receipt
-	more       chan struct{} // of capacity 1: look again
-	silent     bool          // nothing answers them
+	more       chan struct{} // wakes the writing goroutine; its capacity is 1
+	silent     bool          // the neighbour did not answer within the allowed silence
 	left       bool          // write what is queued, then end
 	err        error         // why it ended
 	cancel     context.CancelFunc
@@ -34,7 +34,7 @@ var (
 	errSilent = errors.New("the other side says nothing to what is sent to it")
 )
 
-// listen bounds how long the other side may say nothing, if it is to say something.
+// listen sets the deadline for the neighbour's next answer, or removes the deadline if no receipt is outstanding.
 func (o *outgoing) listen(silence time.Duration) {
 	var until time.Time
 	if o.unreceived > 0 {
@@ -52,7 +52,7 @@ func (o *outgoing) signal() {
 	}
 }
 
-// leave lets the connection end by itself, or by force when that takes long.
+// leave lets the connection end once its frames are delivered, and closes it by force after lingerTimeout.
 func (o *outgoing) leave() {
 	o.left = true
 	o.linger = time.AfterFunc(lingerTimeout, o.cancel)
@@ -90,13 +90,13 @@ func (d *Direct) write(ctx context.Context, o *outgoing) error {
 	if err != nil {
 		return fmt.Errorf("ring: worker %s cannot be reached at %s: %w", o.to.Name, o.to.Address, err)
 	}
-	// The plain connection is closed, not TLS': a closing alert could wait for a
-	// neighbour that reads no more, and frames say themselves whether they are whole.
+	// Close the TCP connection underneath, not the TLS connection: TLS's closing alert could block on a neighbour
+	// that has stopped reading. The alert is not needed to detect truncation, since each frame states its length.
 	plain := conn.NetConn()
 	defer plain.Close()
 	defer context.AfterFunc(ctx, func() {
 		if tcp, ok := plain.(*net.TCPConn); ok {
-			_ = tcp.SetLinger(0) // what the system still holds goes nowhere
+			_ = tcp.SetLinger(0) // discard what the kernel has not sent yet
 		}
 		_ = plain.Close()
 	})()
@@ -116,9 +116,9 @@ func (d *Direct) write(ctx context.Context, o *outgoing) error {
 	return nil
 }
 
-// watch takes the neighbour's receipts, and tells when it ends its side: without
-// that, a worker that started anew would be noticed by frames that were lost, and a
-// connection that stands and carries nothing by the step's deadline.
+// watch reads the neighbour's receipts. The channel that it returns is closed when the neighbour ends the
+// connection or stays silent for too long. Without it, a restarted neighbour would be noticed only after frames
+// were lost, and an open connection that carries nothing only at the step's deadline.
 func (d *Direct) watch(conn net.Conn, o *outgoing) <-chan struct{} {
 	gone := make(chan struct{})
 	d.writes.Go(func() {
@@ -152,8 +152,8 @@ func (d *Direct) writeQueued(conn net.Conn, o *outgoing, gone <-chan struct{}) e
 	for {
 		d.mu.Lock()
 		batch, o.queue = o.queue, batch[:0]
-		// Closed with receipts on their way, a connection would be reset, and lose
-		// what the neighbour has not read.
+		// Wait for all receipts before closing. A receipt that reached a closed connection would reset it, and the
+		// neighbour would lose the frames that it has not read yet.
 		over := o.left && o.unreceived <= 0
 		d.mu.Unlock()
 		if len(batch) == 0 {
@@ -192,7 +192,8 @@ func (d *Direct) dial(ctx context.Context, to Neighbour) (*tls.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A server that refuses this worker says so after the client's handshake.
+	// In TLS 1.3 the client's handshake ends before the server has checked the client's certificate. Only the
+	// welcome shows that this worker was admitted.
 	deadline, _ := ctx.Deadline()
 	_ = conn.SetReadDeadline(deadline)
 	if _, err := io.ReadFull(conn, make([]byte, len(welcome))); err != nil {
