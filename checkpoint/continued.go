@@ -9,16 +9,19 @@ import (
 	"strings"
 )
 
-// A file may continue an earlier one of its store, its base, so that sections which only grow are not written
-// again and again. Such a file names its base in one section. A section whose name ends in continuedSuffix holds what
-// follows the base's section of that name. A base continues no other file.
+// A file may continue an earlier file of its store, called its base, so that sections which only grow are not
+// written in full each time. Such a file names its base in the section baseSection. A section whose name ends in
+// continuedSuffix holds only the bytes that follow the base's section of that name. For example, if the base has
+// "log" = "ab" and the new "log" is "abcd", the file stores "log, continued" = "cd". A base must not itself
+// continue a file, since Complete follows only one link.
 const (
 	baseSection     = "continues"
 	continuedSuffix = ", continued"
 )
 
-// Continue returns sections as a file that continues base, of which before are some sections. A section that does not
-// begin with its namesake in before stays whole.
+// Continue returns sections in the form of a file that continues base. The argument before holds some or all of the
+// base's sections. A section stays whole unless its data begin with those of the section of the same name in
+// before.
 func Continue(base Ref, before, sections []Section) []Section {
 	short := slices.Clone(sections)
 	for i, s := range short {
@@ -35,7 +38,8 @@ func BaseOf(sections []Section) (Ref, bool) {
 	return parse(string(name))
 }
 
-// Complete undoes Continue, with a function that reads the base. It returns other sections as they are.
+// Complete undoes Continue, and calls get to read the base. Sections that continue no file are returned as they
+// are.
 func Complete(sections []Section, get func(Ref) ([]Section, error)) (whole []Section, _ error) {
 	base, ok := BaseOf(sections)
 	if !ok {
@@ -67,7 +71,7 @@ func Own(sections []Section) []Section {
 	})
 }
 
-// ReadWhole is ReadFile that completes a file from its base in the same folder.
+// ReadWhole is like ReadFile, but completes a continued file from its base, which must be in the same folder.
 func ReadWhole(path string) ([]Section, error) {
 	sections, err := ReadFile(path)
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
-// WriteFile puts b at path, whole or not at all and durable when it returns, for
-// this user's eyes only.
+// WriteFile writes b to path atomically. The file is durable when WriteFile returns, and only this user can read
+// it.
 func WriteFile(path string, b []byte) error {
 	f, err := disk.CreateTemp(filepath.Dir(path), temporary, 0o600)
 	if err != nil {
@@ -34,7 +34,7 @@ func WriteFile(path string, b []byte) error {
 	return explain(path, err)
 }
 
-// Probe writes a small file to dir, durable, and removes it again.
+// Probe checks that dir can be written: it writes and syncs a small file there, and removes it again.
 func Probe(dir string) error {
 	f, err := os.CreateTemp(dir, temporary+"*")
 	if err == nil {
@@ -47,12 +47,12 @@ func Probe(dir string) error {
 	return nil
 }
 
-// RemoveTemporary removes what crashes left half written in dir and below. It
-// must come before anything is written there by this package.
+// RemoveTemporary removes the half-written files that crashes left in dir and below. Call it before this package
+// writes anything there, because it cannot tell such a file from one that is being written.
 func RemoveTemporary(dir string) error {
 	return filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil // another one's, gone meanwhile
+			return nil // somebody else has removed it meanwhile
 		}
 		if err != nil || d.IsDir() || !strings.HasPrefix(d.Name(), temporary) {
 			return err
@@ -61,8 +61,7 @@ func RemoveTemporary(dir string) error {
 	})
 }
 
-// MakeDirectory makes dir and what is missing above it, durable when it returns,
-// for this user alone.
+// MakeDirectory makes dir and any missing parents, accessible to this user alone. They are durable when it returns.
 func MakeDirectory(dir string) error {
 	if info, err := os.Stat(dir); err == nil && info.IsDir() {
 		return nil

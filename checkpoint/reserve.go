@@ -43,9 +43,9 @@ func extend(f *os.File, size int64) error {
 
 var zeros [64 << 10]byte
 
-// Recycle is Keep, except that the files' space goes to later Puts, until Release. Overwriting a file
-// takes half as long as writing a new one and removing the old. It is for files of one size that hold
-// no secret, since their bytes stay on the disk meanwhile.
+// Recycle is like Keep, but holds the dropped files for later Puts to overwrite, until Release. Overwriting a file
+// takes half as long as writing a new one and removing the old. Use it only for files of one size that hold no
+// secret, since their bytes stay on the disk meanwhile.
 func (s *Store) Recycle(keep func(Ref) bool) error {
 	return s.drop(keep, func(path string) error {
 		spare := filepath.Join(s.dir, temporary+filepath.Base(path))

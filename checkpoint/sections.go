@@ -1,6 +1,5 @@
-// Package checkpoint keeps opaque named sections in content-addressed files.
-// What it returns is whole or an error: a file's name holds the SHA-256 hash of
-// its bytes, and a file has its name only once it is durable.
+// Package checkpoint keeps opaque named sections in content-addressed files. A read returns a whole, unchanged file
+// or an error: a file's name holds the SHA-256 hash of its bytes, and a file gets its name only once it is durable.
 package checkpoint
 
 import (
@@ -27,9 +26,9 @@ const (
 	maxName     = 1 << 10
 )
 
-// Encode returns sections in one piece, in the order given: the magic, their
-// number in four bytes, then for each the lengths of name and data in four and
-// eight bytes, big-endian, and the two.
+// Encode returns the bytes of a file with these sections, in the order given. The file begins with the magic and
+// the number of sections (4 bytes). Each section follows as the length of its name (4 bytes), the length of its
+// data (8 bytes), the name and the data. Integers are big-endian.
 func Encode(sections []Section) ([]byte, error) {
 	pieces, err := encode(sections)
 	return slices.Concat(pieces...), err
@@ -58,8 +57,7 @@ func encode(sections []Section) ([][]byte, error) {
 
 var errSections = errors.New("these bytes are not a whole dploda section file of this version")
 
-// Decode splits what Encode wrote and nothing else. The sections share b's
-// memory.
+// Decode returns the sections that Encode wrote, and refuses any other bytes. The sections' data point into b.
 func Decode(b []byte) ([]Section, error) {
 	if err := disk.NewerVersion(b, sectionsMagic); err != nil {
 		return nil, err

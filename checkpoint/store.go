@@ -48,8 +48,7 @@ type Store struct {
 	fault func(op string) (limit int, err error)
 }
 
-// OpenStore returns the store in dir, which it makes if needed, without what a
-// crash left half written.
+// OpenStore returns the store in dir. It makes dir if needed, and removes files that a crash left half written.
 func OpenStore(dir string) (*Store, error) {
 	if err := disk.MakePrivate(dir); err != nil {
 		return nil, explain(dir, err)
@@ -76,9 +75,8 @@ func StoreAt(dir string) *Store { return &Store{dir: dir} }
 // may still write (negative: all). It is for tests.
 func (s *Store) InjectFaults(f func(op string) (limit int, err error)) { s.fault = f }
 
-// Put stores sections under label. When it returns without an error the file
-// is durable: written beside its place, synced, renamed, its directory synced.
-// On an error nothing is left under the file's name.
+// Put stores sections under label. When it returns nil the file is durable: it was written under a temporary name,
+// synced and renamed, and its directory was synced. An error never leaves a partial file under the final name.
 func (s *Store) Put(label string, sections []Section) (Ref, error) {
 	if err := validLabel(label); err != nil {
 		return Ref{}, err
@@ -101,7 +99,7 @@ func (s *Store) Put(label string, sections []Section) (Ref, error) {
 	return ref, nil
 }
 
-// PutEncoded is Put of what Encode returned, for a caller who knows that b has the hash in ref.
+// PutEncoded is like Put for bytes that Encode returned. It does not check that b has the hash in ref.
 func (s *Store) PutEncoded(ref Ref, b []byte) error {
 	if err := validLabel(ref.Label); err != nil {
 		return err
@@ -120,7 +118,8 @@ func sum256(pieces [][]byte) (hash [32]byte) {
 	return [32]byte(h.Sum(nil))
 }
 
-// put writes a file and asks for its path when it is whole.
+// put writes a file under a temporary name, and renames it to path(). It calls path only after writing, so that the
+// hash in the name can be computed meanwhile.
 func (s *Store) put(pieces [][]byte, path func() string) error {
 	f, err := s.take()
 	if err != nil {
