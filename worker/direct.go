@@ -11,9 +11,9 @@ import (
 	"github.com/dploda/dploda/ringallreduce"
 )
 
-// deathNotice is how long a worker whose neighbour broke off waits before it
-// reports that its share failed. A neighbour that died is the coordinator's to
-// notice, which aborts the generation and does not count as a failed attempt.
+// deathNotice is how long a worker waits, after its ring broke off, before it reports that its assignment failed.
+// If the neighbour has died, the coordinator should notice that first and abort the generation, which does not
+// count as a failed attempt.
 const deathNotice = 3 * time.Second
 
 // listen opens the port for a ring's neighbours, if there is to be one.
@@ -39,8 +39,8 @@ func (s *session) ringAddress() string {
 	return s.direct.Address()
 }
 
-// link is the ring's carrier, as the coordinator chose it: over the message bus,
-// or straight to the next rank.
+// link returns the transport that the coordinator chose for the ring: the message bus, or a direct connection to
+// the next rank.
 func (s *session) link(p *assignment) (ringallreduce.Link, error) {
 	ranks, rank := len(p.Ring), int(p.Rank)
 	previous, next := p.Ring[(rank+ranks-1)%ranks], p.Ring[(rank+1)%ranks]
@@ -53,9 +53,8 @@ func (s *session) link(p *assignment) (ringallreduce.Link, error) {
 	return s.direct.Link(previous, ringallreduce.Neighbour{Name: next, Address: p.Next.Address}, p.Generation, p.Attempt), nil
 }
 
-// overDirect runs a ring over direct connections. When it returns, either the next
-// rank is being sent all that it must get, or the connections of this generation
-// are closed.
+// overDirect runs a ring over direct connections. When it returns, either the next rank has received all that was
+// sent to it, or the generation has been aborted and the connection to that rank closed.
 func (s *session) overDirect(ctx context.Context, next string, ring func() error) error {
 	err := ring()
 	if err == nil {

@@ -12,16 +12,16 @@ import (
 	"github.com/dploda/dploda/internal/system/safeguard"
 )
 
-// item is one thing that a worker's tasks do: prepare, load parameters, compute
-// a share, or do a piece of work.
+// item is one entry of the executor's queue. It prepares the tasks, loads parameters, computes an assignment (this
+// worker's part of a step), or does a piece of work (see Doer).
 type item struct {
-	reads            bool // images: it may take as long as it takes
-	share            bool // aborted when its generation is
-	piece            bool // of work; its generation is its id
+	reads            bool // it reads images, which may take any time, so stop sets it no deadline
+	share            bool // it computes an assignment, and is aborted with its generation
+	piece            bool // it is a piece of work, and generation holds the piece's id
 	term, generation uint64
 	do               func(context.Context) error
 	then             func(error) error // in the session's goroutine; an error ends the session
-	drop             func()            // instead of do and then, if it is given up before; may be nil
+	drop             func()            // replaces do and then if the item is given up while queued; may be nil
 }
 
 func (i *item) giveUp() {
@@ -30,12 +30,12 @@ func (i *item) giveUp() {
 	}
 }
 
-// executor runs items one after another on a goroutine of their own, and keeps
-// the highest generation that was seen, so that a message of the past cannot
-// revive it. All its methods are called by the session's goroutine.
+// executor runs items one after another, outside the session's goroutine. It remembers the highest term and
+// generation seen, so that a late message cannot restart an aborted generation. Only the session's goroutine calls
+// its methods.
 type executor struct {
 	sound    func() error    // Options.Sound
-	values   context.Context // whose values the items see; it never ends, and may be nil
+	values   context.Context // supplies the values of the items' contexts; never cancelled, may be nil
 	patience time.Duration   // Options.Patience
 	queue    []*item
 	running  *item
@@ -61,7 +61,7 @@ func (e *executor) next() {
 	ctx, cancel := context.WithCancel(cmp.Or(e.values, context.Background()))
 	e.cancel = cancel
 	p := newProgress(ctx, e.patience)
-	if !e.running.share && !e.running.piece { // to load parameters gives no pulse, and all other workers wait for it
+	if !e.running.share && !e.running.piece { // loading gives no pulse and holds up all other workers: wait less
 		p.patience = min(p.patience, hangTime)
 	}
 	e.computing.Store(p)
@@ -89,8 +89,8 @@ func (e *executor) finish(err error) error {
 	return i.then(err)
 }
 
-// admit reports whether a share of this generation is newer than all seen, and
-// voids what was under way.
+// admit reports whether an assignment's term and generation are newer than all seen so far. If so, it aborts the
+// older assignments.
 func (e *executor) admit(term, generation uint64) bool {
 	if term < e.term || term == e.term && generation <= e.generation {
 		return false
@@ -99,7 +99,7 @@ func (e *executor) admit(term, generation uint64) bool {
 	return true
 }
 
-// abort voids every share up to this generation.
+// abort cancels every assignment up to this generation, and every assignment and piece of work of an earlier term.
 func (e *executor) abort(term, generation uint64) {
 	if term < e.term {
 		return
@@ -126,8 +126,9 @@ func (e *executor) abort(term, generation uint64) {
 	}
 }
 
-// stop cancels what runs and waits for it, and calls turn every second meanwhile. If it does not
-// end within the time given, the device hangs.
+// stop drops the queue, cancels the running item and waits for it, calling turn every second meanwhile. If the item
+// does not end in the time given, the device is taken to hang, and stop returns ErrDevice. An item that reads
+// images has no such limit.
 func (e *executor) stop(within time.Duration, turn func()) error {
 	for _, i := range e.queue {
 		i.giveUp()
@@ -156,5 +157,5 @@ func (e *executor) stop(within time.Duration, turn func()) error {
 	}
 }
 
-// taskError is a fault of the tasks that the worker cannot work on with.
+// taskError is a failure to prepare the tasks or to load their parameters. The worker cannot go on after it.
 type taskError struct{ error }

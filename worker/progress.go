@@ -25,13 +25,14 @@ func newProgress(ctx context.Context, patience time.Duration) *progress {
 	return p
 }
 
-// advancing reports whether the item is worth waiting for. A nil progress is that of no item.
+// advancing reports whether the item has pulsed recently enough to be worth waiting for. It is false for a nil
+// progress, which means that no item is computing.
 func (p *progress) advancing() bool {
 	if p == nil {
 		return false
 	}
 	limit := p.patience
-	if p.ctx.Err() != nil { // it only delays what comes next
+	if p.ctx.Err() != nil { // a cancelled item only delays the next one, so wait less for it
 		limit = min(limit, hangTime)
 	}
 	return time.Since(p.began)-time.Duration(p.last.Load()) < limit

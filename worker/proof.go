@@ -18,8 +18,9 @@ func (s *session) admission(c *wire.Challenge) *item {
 	}
 }
 
-// answer responds to an inquiry beside the executor, so that a running job does not wait for it.
-// Nor does the session's end: reading cannot be interrupted, and must not delay a failover.
+// answer responds to an inquiry, which is a challenge about a future job. It runs outside the executor, so that the
+// running job does not wait for it. The end of the session does not wait for it either, because reading the images
+// cannot be interrupted and must not delay a failover.
 func (s *session) answer(c *wire.Challenge) {
 	select {
 	case s.answers <- s.prove(c):

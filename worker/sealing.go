@@ -12,18 +12,17 @@ import (
 	"github.com/dploda/dploda/ringallreduce"
 )
 
-// stock is how many prekeys lie with the coordinator: with two, a generation
-// that is tried again at once waits for none.
+// stock is how many unused prekeys the coordinator holds. A prekey is a signed one-time key that this worker sends
+// in advance, and each assignment uses one up. With two, an immediate retry need not wait for a new one.
 const stock = 2
 
-// sealing is the keys of a session. Its methods, but for secure, are called by
-// the session's goroutine.
+// sealing holds the keys of a session. Only the session's goroutine changes them.
 type sealing struct {
-	asked       *seal.Key     // until the coordinator has answered
+	asked       *seal.Key     // the key offered in the Hello; nil once a coordinator has answered
 	coordinator certs.Peer    // who answered
 	keys        *seal.Session // nil until then
 	prekeys     map[uint64]*seal.Key
-	newest      uint64 // index of a prekey
+	newest      uint64 // the index of the newest prekey
 }
 
 func (s *session) place() seal.Place {
@@ -58,7 +57,7 @@ func (s *session) welcomed(w *wire.Welcome, by certs.Peer) error {
 	return nil
 }
 
-// open returns what a coordinator said, or why that is not to be believed.
+// open decodes and authenticates a message, and returns it with the coordinator that sent it.
 func (s *session) open(b []byte) (wire.Message, certs.Peer, error) {
 	m, err := wire.Decode(b)
 	if err != nil {
@@ -82,7 +81,7 @@ func (s *session) open(b []byte) (wire.Message, certs.Peer, error) {
 func (s *session) checkSigned(m *wire.Signed) (wire.Message, certs.Peer, error) {
 	id := s.o.Connection.Identity
 	inner, by, err := seal.CheckSigned(id, certs.Coordinator, s.place(), m)
-	if err != nil { // or it is meant for all
+	if err != nil { // it may be an End, which is signed for all workers of the run
 		if all, by, err := seal.CheckSigned(id, certs.Coordinator, seal.Place{Run: s.subjects.Run}, m); err == nil {
 			if end, ok := all.(*wire.End); ok {
 				return end, by, nil
@@ -116,7 +115,8 @@ func (s *session) restock() error {
 	return nil
 }
 
-// consume takes the prekey out for good, with all before it: they serve no more.
+// consume removes a prekey and returns it, or nil if it is unknown or used. Earlier prekeys are removed too, so
+// that no late or replayed assignment can use them.
 func (s *session) consume(index uint64) *seal.Key {
 	key := s.prekeys[index]
 	for i := range s.prekeys {
@@ -127,7 +127,7 @@ func (s *session) consume(index uint64) *seal.Key {
 	return key
 }
 
-// assignment is a share of a generation with the keys to take part.
+// assignment is this worker's part of one generation, with the keys that it needs to take part.
 type assignment struct {
 	*wire.Assign
 	*wire.Share
@@ -146,7 +146,7 @@ func (s *session) party(key *seal.Key) seal.Party {
 	return seal.Party{Role: certs.Worker, Name: s.name, Key: key.Public()}
 }
 
-// openShare opens what is private of an assignment.
+// openShare decrypts the private part of an assignment: the ids of its examples and the key of their random draws.
 func (s *session) openShare(a *wire.Assign) (*assignment, error) {
 	key := s.consume(a.Prekey)
 	if key == nil {
@@ -181,7 +181,7 @@ func (s *session) openShare(a *wire.Assign) (*assignment, error) {
 	return p, err
 }
 
-// wipe ends the use of all that was private.
+// wipe erases the assignment's ids and lets go of its keys.
 func (p *assignment) wipe() {
 	clear(p.IDs)
 	p.DrawKey = [32]byte{}
@@ -213,7 +213,8 @@ func (s *session) secure(p *assignment, link ringallreduce.Link) (*seal.Link, er
 	return seal.NewLink(link, to, from), nil
 }
 
-// pair agrees with a neighbour, whose prekey its own identity has signed.
+// pair agrees on keys with a neighbour in the ring. The neighbour's prekey comes through the coordinator, so pair
+// first checks that the worker of that name has signed it.
 func (s *session) pair(p *assignment, name string, n *wire.Neighbour) (*seal.Pair, error) {
 	id := s.o.Connection.Identity
 	peer, err := id.Verify(n.Chain)

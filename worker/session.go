@@ -25,7 +25,7 @@ type session struct {
 	subjects wire.Subjects
 	name, id string
 
-	data, beat *bus.Conn // heartbeats have their own: they must not queue behind chunks
+	data, beat *bus.Conn // heartbeats have their own connection, so that they do not queue behind chunks
 	inbox      chan *nats.Msg
 	mailbox    *ringallreduce.Mailbox
 	direct     *ringallreduce.Direct // nil without Options.RingListen
@@ -65,10 +65,10 @@ func (s *session) connect() (err error) {
 	return s.data.FlushTimeout(s.o.JoinTimeout)
 }
 
-// close ends the session: nothing of it runs afterwards, unless the device hangs, which is
-// its error.
+// close ends the session. Nothing of the session runs afterwards, unless the device hangs, in which case close
+// returns ErrDevice.
 func (s *session) close() error {
-	// First: what runs may be writing to a server that reads nothing.
+	// Cut the connections first: the running item may be blocked in a write to a server that reads nothing.
 	for _, c := range []*bus.Conn{s.data, s.beat} {
 		if c != nil {
 			c.Cut()
@@ -105,7 +105,7 @@ func (s *session) publish(m *nats.Msg) error {
 	return nil
 }
 
-// leave tells the coordinator, as far as that is still possible.
+// leave tells the coordinator that this worker is leaving. It gives up after leaveWithin.
 func (s *session) leave(reason string) {
 	defer time.AfterFunc(leaveWithin, s.data.Cut).Stop()
 	if s.keys != nil && s.send(&wire.Leave{Reason: reason}) == nil {
@@ -238,8 +238,8 @@ func (s *session) serve(ctx context.Context) error {
 	}
 }
 
-// handle takes one message of the coordinator. What is not its word is ignored,
-// and what was lost is missed by a deadline.
+// handle takes one message from the coordinator. A message that cannot be authenticated is ignored. If it was a
+// real one, the coordinator notices the loss when a deadline passes.
 func (s *session) handle(m *nats.Msg) error {
 	msg, _, err := s.open(m.Data)
 	if err != nil {

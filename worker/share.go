@@ -39,32 +39,33 @@ func (s *session) prepare() *item {
 	}
 }
 
-// receiver assembles releases and holds what the newest one left.
+// receiver assembles releases, the new parameters that the coordinator sends in parts. It also holds the tasks, and
+// knows which parameters they have loaded.
 type receiver struct {
 	tasks map[string]Task
 	ready bool // tasks are loaded
 
-	announced float64 // speed
+	announced float64 // the speed last told to the coordinator
 
 	part     wire.Part // of the release under way: everything but the data
 	received []byte    // the data so far
-	digest   hash.Hash // of them
-	have     uint64    // bytes so far; received is given away when they are all
+	digest   hash.Hash // the running hash of received
+	have     uint64    // the bytes so far; counted apart, since received is handed to load when complete
 
 	state [32]byte // of the parameters in use
-	phase string   // they belong to
+	phase string   // the phase to which these parameters belong
 	sum   []int32  // kept between steps, zero between them
 }
 
-// receive takes one part of a release. Every part is answered with the credit
-// for all that came without a gap.
+// receive takes one part of a release. It answers with the number of bytes that have arrived without a gap, which
+// the coordinator uses for flow control. Parts of older releases are ignored.
 func (s *session) receive(p *wire.Part) error {
 	if !s.ready || p.Term < s.executor.term || p.Term == s.part.Term && p.Sequence < s.part.Sequence || p.Term < s.part.Term {
 		return nil
 	}
 	if newer := p.Term > s.part.Term || p.Sequence > s.part.Sequence; newer {
 		if !seal.CheckRelease(s.o.Connection.Identity.Cluster, s.coordinator, s.subjects.Run, p) {
-			return nil // no coordinator's
+			return nil // the session's coordinator has not signed it
 		}
 		s.part = *p
 		s.part.Data = nil
@@ -73,7 +74,7 @@ func (s *session) receive(p *wire.Part) error {
 				return s.haveAll(parameters, true)
 			}
 		}
-		s.received, s.digest, s.have = make([]byte, 0, p.Total), sha256.New(), 0 // as long as a coordinator has signed
+		s.received, s.digest, s.have = make([]byte, 0, p.Total), sha256.New(), 0 // the signature vouches for Total
 	}
 	if p.Offset != s.have || p.Total != s.part.Total {
 		return s.acknowledge()
@@ -94,7 +95,8 @@ func (s *session) haveAll(parameters []byte, intact bool) error {
 	return s.acknowledge()
 }
 
-// complete is no release's length: further parts of this one change nothing.
+// complete replaces part.Total once a release has arrived whole. No release has this length, so receive ignores any
+// further part of that release.
 const complete = math.MaxUint64
 
 func (s *session) acknowledge() error {
@@ -125,9 +127,9 @@ func (s *session) load(p wire.Part, parameters []byte, intact bool) *item {
 	}
 }
 
-// assign queues a share unless its generation is of the past.
+// assign queues an assignment, unless a generation at least as new has been seen.
 func (s *session) assign(a *wire.Assign) error {
-	share, err := s.openShare(a) // which uses the prekey up, whatever becomes of it
+	share, err := s.openShare(a) // this uses the prekey up, even if the assignment is then dropped
 	if err := s.restock(); err != nil {
 		return err
 	}
@@ -162,8 +164,8 @@ func (s *session) assign(a *wire.Assign) error {
 	return nil
 }
 
-// compute sums the contributions of a share and reduces the sum with the other
-// ranks; finished chunks go to the coordinator while the rest is under way.
+// compute sums the contributions of the assigned examples, and reduces the sum with the other ranks. Finished
+// chunks go to the coordinator while the rest is under way.
 func (s *session) compute(ctx context.Context, p *assignment) error {
 	task := s.tasks[p.Phase]
 	switch {
@@ -184,7 +186,7 @@ func (s *session) compute(ctx context.Context, p *assignment) error {
 	if err := task.Accumulate(ctx, p.Step, p.DrawKey, p.IDs, sum); err != nil {
 		return err
 	}
-	s.computing.Store(nil) // a ring that waits for a lost chunk must miss its deadline
+	s.computing.Store(nil) // stop reporting Busy, so that a ring that waits for a lost chunk misses its deadline
 	return s.reduce(ctx, p, sum)
 }
 

@@ -7,21 +7,21 @@ import (
 
 // A Measurer is a Task that knows how fast this worker computes its steps.
 type Measurer interface {
-	// Speed is in examples a second through whole padded micro-batches: what the
-	// device and its load make of it, whatever number of examples a step had. 0
-	// means that it is not known.
+	// Speed is in examples per second, measured over whole micro-batches including their padding. It thus depends
+	// on the device and its load, and not on the private number of examples in a step. 0 means that it is not
+	// known.
 	Speed() float64
 }
 
-// A Divider is a Task that sizes its micro-batches by how many workers share a step. That number is
-// public, whereas the size of a share is not.
+// A Divider is a Task that sizes its micro-batches by the number of workers in a step. That number is public,
+// whereas the number of examples in an assignment is not.
 type Divider interface {
 	// Divide is called before Accumulate.
 	Divide(workers int)
 }
 
-// announcedChange is by which factor a speed must have changed to be announced
-// again, so that shares do not follow every breath of the machine.
+// announcedChange is the factor by which a speed must have changed to be announced again, so that the division of
+// work does not follow every small fluctuation.
 const announcedChange = 1.2
 
 // measured is the speed of the phase's task, or 0.
@@ -32,7 +32,8 @@ func (r *receiver) measured(phase string) float64 {
 	return 0
 }
 
-// initialSpeed returns the speed of the tasks that know theirs before any step; they do not differ much.
+// initialSpeed returns the speed to announce before the first step: the highest that any task knows already, or
+// else Options.Speed. Any task will do, since their speeds differ little.
 func (s *session) initialSpeed() float64 {
 	if s.o.Homogeneous {
 		return s.o.Speed
@@ -58,8 +59,8 @@ func (s *session) news(phase string) float64 {
 	return now
 }
 
-// coarse keeps two significant digits: an announcement is no clock by which to
-// tell one step from another.
+// coarse rounds a speed to two significant digits, so that announcements are too rough to reveal the timing of a
+// single step.
 func coarse(speed float64) float64 {
 	if !(speed > 0) || math.IsInf(speed, 0) {
 		return 0

@@ -8,9 +8,9 @@ import (
 	"github.com/dploda/dploda/internal/network/wire"
 )
 
-// A Doer is a Task whose phase has pieces of work beside or instead of steps:
-// parts of a sampling, trainings of a classifier. A piece and its result are
-// functions of released and public values.
+// A Doer is a Task whose phase has pieces of work besides or instead of private steps, such as drawing some
+// synthetic images or training a classifier on them. A piece and its result depend only on released and public
+// values.
 type Doer interface {
 	// Do returns the result of a piece, at most wire.MaxPiece bytes: the same for
 	// any worker of one kind. It returns promptly when ctx is cancelled.
@@ -124,8 +124,8 @@ func (e *executor) admitPiece(term uint64) bool {
 	return true
 }
 
-// withdraw cancels a piece that runs. One that waits is done in no time then,
-// for it is answered, too.
+// withdraw cancels a piece of work. A piece that is still queued stays in the queue and fails at once when its turn
+// comes, because every piece must be answered for the coordinator to know that this worker is free.
 func (e *executor) withdraw(term, id uint64) {
 	is := func(i *item) bool { return i.piece && i.term == term && i.generation == id }
 	if e.running != nil && is(e.running) {

@@ -6,8 +6,8 @@
 // A worker keeps nothing between steps but the newest parameters. Un-noised
 // vectors are zeroed after use, and nothing of them is logged or put in errors.
 //
-// All that it says and hears is sealed or signed (package seal), the ring's chunks
-// by a Link around the ring's own.
+// Every message that a worker sends or accepts is sealed or signed (package seal). The ring's chunks are sealed by
+// a Link that wraps the ring's transport.
 package worker
 
 import (
@@ -26,8 +26,7 @@ import (
 // called by one goroutine at a time. Their errors reach the coordinator's log:
 // they must not name an example or a value.
 type Task interface {
-	// SetParameters loads what the phase's Learner published. It must neither change
-	// nor keep state.
+	// SetParameters loads what the phase's Learner published. It must neither modify the slice nor keep it.
 	SetParameters(state []byte) error
 
 	// Accumulate adds the contributions of the examples ids to sum, which comes
@@ -45,7 +44,8 @@ type Connection struct {
 	shortcut wire.Shortcut // nil unless the coordinator may be in this process
 }
 
-// Beside returns the connection of a worker whose process also has a coordinator's fleet.
+// Beside returns the connection for a worker that runs in a coordinator's process. Parameters and finished chunks
+// can then pass through memory instead of the message bus.
 func (c Connection) Beside(fleet wire.Shortcut) Connection {
 	c.shortcut = fleet
 	return c
@@ -68,17 +68,17 @@ type Options struct {
 	Speed      float64 // examples per second, where no task measures it; 0 means 1
 	Version    string  // of the program, for people
 
-	// Homogeneous says that all workers have the same processors. They then announce Speed in the phases
-	// that measure none, instead of one timing that mostly tells who else was starting up.
+	// Homogeneous says that all workers have the same processors. In phases whose tasks measure no speed, they then
+	// announce Speed. A single timing at the start would mostly show what else was starting on the machine.
 	Homogeneous bool
 
-	// RingListen is HOST:PORT where a ring's neighbours connect straight to this
-	// worker, on a cluster whose coordinators choose that; empty listens nowhere.
-	// They are told of RingAdvertise instead, if it is not empty.
+	// RingListen is the HOST:PORT at which the ring's neighbours connect directly to this worker, if the cluster's
+	// coordinators choose direct connections. If it is empty, the worker does not listen. RingAdvertise, if set, is
+	// the address that neighbours are given instead.
 	RingListen, RingAdvertise string
 
-	// Sessions, if given, is kept from one Run to the next by a process that joins
-	// again after it lost its connection: it then takes its own place at once.
+	// Sessions numbers this worker's sessions. A process that calls Run again after losing its connection should
+	// pass the same value, so that the new session replaces the old one at once.
 	Sessions *wire.Sessions
 
 	// NewTasks prepares the tasks of a job by the names of their phases. It is
@@ -95,12 +95,12 @@ type Options struct {
 	// it does not, the worker leaves, and Run returns ErrDevice.
 	Sound func() error
 
-	// Turn, if given, is called every second or oftener while the worker joins, serves
-	// and ends what it does, and Left whenever it is not part of the run any more.
+	// Turn, if given, is called at least once a second while the worker joins, serves, or waits for a cancelled
+	// task to end. Left, if given, is called whenever a session has ended.
 	Turn, Left func()
 
 	JoinTimeout time.Duration // for an answer to the request to join; 0 means 10 s
-	Patience    time.Duration // a task that has not called watch.Pulse for so long hangs; 0 means 1 h
+	Patience    time.Duration // a task without a watch.Pulse for this long counts as hung; 0 means 1 h
 	Logger      *slog.Logger  // nil drops all
 }
 
@@ -141,7 +141,7 @@ func (o Options) normalized() (Options, error) {
 const (
 	helloEvery  = 200 * time.Millisecond // until the coordinator answers
 	leaveWithin = time.Second
-	hangTime    = 5 * time.Minute // far above what a slow processor takes between two looks at its context
+	hangTime    = 5 * time.Minute // far longer than a slow task takes between two checks of its context
 )
 
 var (
@@ -153,7 +153,7 @@ var (
 // computed until another process opens it.
 var ErrDevice = errors.New("this worker's device is lost")
 
-// refusal is a coordinator's word that this worker may not join.
+// refusal is a coordinator's answer that this worker may not join.
 type refusal struct{ error }
 
 // InVain reports whether an error of Run will most likely come again however soon
