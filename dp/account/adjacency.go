@@ -9,8 +9,8 @@ type Adjacency uint8
 const (
 	// AddRemove: one data set holds one example more than the other.
 	AddRemove Adjacency = iota
-	// ReplaceOne: the data sets are equally large and differ in one example. A
-	// guarantee under it is about twice as dear.
+	// ReplaceOne: the data sets are equally large and differ in one example. A sum can then move twice as far, so
+	// the same guarantee needs about twice the noise.
 	ReplaceOne
 )
 

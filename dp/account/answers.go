@@ -5,8 +5,7 @@ import (
 	"sync"
 )
 
-// mostAnswers bounds the memory of a process that lives long. A calibration asks
-// some fifty questions.
+// mostAnswers bounds the cache of a long-lived process. For scale, one calibration adds about fifty results.
 const mostAnswers = 1 << 14
 
 // memo keeps results by their question. Admitting a run, verifying its ledger and writing its
@@ -22,8 +21,8 @@ var answers memo
 // consult is a variable for the tests of cmd/dploda alone, whose processes share their answers.
 var consult = func(question string, compute func() float64) float64 { return compute() }
 
-// recall returns what compute does, which is called once for one question: all that its result
-// depends on.
+// recall returns the result of compute, and caches it under question. The question must therefore list every value
+// on which the result depends.
 func (m *memo) recall(question []any, compute func() float64) float64 {
 	q := fmt.Sprint(question) // %v of a float64 is exact
 	m.mu.Lock()

@@ -40,8 +40,8 @@ func Calibrate(target, delta, q float64, steps int, fixed []Event, a Adjacency) 
 	if epsilon := fine.epsilon(rest); epsilon > target {
 		return 0, fmt.Errorf("the other phases alone cost epsilon %.4g, more than the target of %.4g", epsilon, target)
 	}
-	// The first direction is nearly always the worst: the search looks at it alone,
-	// and again at all if they do not allow what it finds.
+	// The first direction is nearly always the worst, so the search considers it alone. If the noise that it finds
+	// fails in another direction, the search is repeated with all of them.
 	coarse := &Meter{delta, a, roughly, a.directions()[:1], map[direction]*curvature{}}
 	first := &Meter{delta, a, discretization, a.directions()[:1], map[direction]*curvature{}}
 	// over is log(ε/target), where the search wants zero.

@@ -28,7 +28,8 @@ func newMoments(steps []step, logMass []float64) moments {
 // below half a unit in the last place.
 const absorbed = -38
 
-// lost is the logarithm of a term that is left out of any sum with a term of one. With a large s nearly all are.
+// lost is the logarithm of a term so small that cumulant skips it, since the largest term of its sum is one. With a
+// large s nearly all terms are that small.
 const lost = -100
 
 // cumulant returns K(s). Most of the accountant's time is spent here.
@@ -104,15 +105,14 @@ func minimize(from, to float64, f func(s float64) float64) (least, s float64) {
 	return fc, math.Exp(c)
 }
 
-// tilting returns how to look for ε: a tilt and the width of a window, such that
-// what wraps around into it is at most the part of δ that logPart is the
-// logarithm of. A mass from below arrives smaller by e^(-tilt·width), one from
-// above larger by as much: P(loss > ε + width) must be so much less, which
-// Chernoff's bound ensures.
+// tilting chooses the tilt and the width of the window in which ε is sought. Mass outside the window wraps around
+// into it, and must stay below the probability exp(logPart). Mass from below arrives smaller by the factor
+// e^(-tilt·width), and mass from above larger by the same factor. So P(loss > ε + width) must be smaller by that
+// factor, which Chernoff's bound ensures.
 //
-// The tilt best, which puts the composed mean at ε, makes rounding errors least,
-// by their charge's logarithm. Where tails are heavy a smaller one needs a narrower
-// window: it is taken as long as its charge is tolerable.
+// The tilt best puts the mean of the composed loss at ε, and gives the smallest rounding errors. With heavy tails,
+// a smaller tilt allows a narrower window. Such a tilt is taken if tolerable accepts its rounding errors, which are
+// charged to δ.
 func (m moments) tilting(best, epsilon, lowest, top, logPart float64, tolerable func(tilt float64) bool) (tilt, width float64) {
 	for t, i := best, 0; i < 7; t, i = t*0.75, i+1 {
 		least := math.Min(-logPart/t, top-lowest)

@@ -31,8 +31,9 @@ func (e Event) validate() error {
 	return nil
 }
 
-// LeastDelta is above what the transforms' rounding, which is charged to δ, comes to for events of
-// a useful ε. Further down it exceeds δ more and more often, and nothing is proved.
+// LeastDelta is the smallest δ that the accountant supports. The rounding errors of the Fourier transforms are
+// charged to δ, and stay below this value for events of a useful ε. For a smaller δ they may exceed δ itself, and
+// then no ε is proved.
 const LeastDelta = 1e-12
 
 func validateDelta(delta float64) error {
@@ -73,8 +74,8 @@ type sampledGaussian struct{ q, sigma float64 }
 type composition struct {
 	mechanisms []sampledGaussian // subsampled with noise, in order
 	counts     []int
-	// mu2 is (distance of the means over σ)² summed over everyone's steps: those
-	// at q = 1 are together one Gaussian mechanism.
+	// mu2 is the sum of μ² = (distance of the means / σ)² over the steps that count as unsampled. Together these
+	// steps are one Gaussian mechanism.
 	mu2      float64
 	unnoised bool
 }

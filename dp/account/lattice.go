@@ -43,8 +43,8 @@ type lattice struct {
 // Kumar, Manurangsi 2022, arXiv 2207.04380, "connect the dots"), written as an
 // integral of positive terms. The error is of second order in the spacing.
 //
-// The top that is cut off goes to infinity, the bottom to the cut's loss, which is
-// not below floor.
+// The mass that is cut off at the top gets an infinite loss. The mass cut off at the bottom gets the loss at the
+// cut, which is not below floor. Both only raise losses.
 func discretize(p distributions, spacing, logMass, floor float64) lattice {
 	lo, hi := p.bounds(logMass)
 	lo = math.Max(lo, math.Min(hi, p.inverse(floor)))

@@ -9,7 +9,7 @@ import (
 	"gonum.org/v1/gonum/dsp/fourier"
 )
 
-// discretization is how much of ε the lattice may cost.
+// discretization is the fraction by which the lattice may overstate ε.
 const discretization = 5e-5
 
 // leastError is the error of ε below which no finer lattice is tried.
@@ -19,25 +19,24 @@ const leastError = 1e-8
 // pessimistic too.
 const mostPoints = 1 << 20
 
-// cutOff is the logarithm of the part of δ that goes to each of the losses that
-// are not followed: a step's top, and what lies above the window.
+// cutOff is the logarithm of the fraction of δ that is set aside for each of two tails that are not computed: the
+// highest losses of the single steps, and the composed losses above the window.
 var cutOff = math.Log(1e-5)
 
 // mostPasses bounds how often a lattice is refined.
 const mostPasses = 8
 
-// negligible is how low a step's losses are followed, in units of the inverse
-// tilt: tilted, what lies lower has a mass of e^(-negligible) of its own.
+// negligible says where a step's losses are cut off at the bottom: at -negligible/tilt. Tilting scales the mass of
+// any lower loss by less than e^(-negligible).
 const negligible = 40
 
-// Crosscheck's tolerance: pessimistic ε of both methods may differ by so much in
-// the wrong direction where both are near the truth.
+// The tolerance of Guarantee.check. Both methods overstate ε slightly, so where both are nearly exact, the ε of the
+// loss distributions may exceed that of Rényi DP by this much.
 const crossRelative, crossAbsolute = 1e-3, 1e-4
 
-// Meter computes the ε of a growing composition, again and again: after every
-// step of a training. It keeps the spectra of the steps until they are too few
-// points for what was spent, which happens whenever a number of steps doubles.
-// Epsilon is the same function as the package's. A Meter is for one goroutine.
+// Meter computes the ε of a growing composition repeatedly, such as after every step of a training. It makes the
+// steps' spectra for counts that are rounded up to a power of two, and reuses them until a count exceeds that
+// power. Its Epsilon gives the same result as the function Epsilon. It is not safe for concurrent use.
 type Meter struct {
 	delta     float64
 	adjacency Adjacency
@@ -114,8 +113,9 @@ func (m *Meter) epsilon(c composition) float64 {
 	return worst
 }
 
-// addingBound bounds ε in the direction adding, where a step's loss is at most -log(1-q). With little noise nearly all
-// mass lies at that limit, and so ε in the top cell of any lattice, where none finds it. There the bound is tight.
+// addingBound bounds ε in the direction adding, where a step's loss is at most -log(1-q). With little noise, nearly
+// all mass lies at that limit. ε then falls into the top cell of any lattice, where window.solve cannot find it. In
+// just that case this bound is tight.
 func (c composition) addingBound(delta float64) float64 {
 	epsilon := gaussianEpsilon(math.Sqrt(c.mu2)*(1+0x1p-50), delta)
 	for i, k := range c.mechanisms {
@@ -168,8 +168,8 @@ func (c *curvature) solve(steps []step, delta float64) answer {
 //
 //	n·(slope+1)·spacing²/12.
 //
-// A first, coarse lattice tells ε and slope, the next ones are as fine as they ask
-// and tilted to ε.
+// A first, coarse lattice gives estimates of ε and the slope. Each further lattice is as fine as the last estimates
+// require, and is tilted to the estimated ε.
 func newCurvature(steps []step, delta, tolerance float64) *curvature {
 	logDelta := math.Log(delta)
 	var n float64

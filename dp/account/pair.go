@@ -11,9 +11,9 @@ const (
 	replacing                  // P with one example, Q with another
 )
 
-// directions returns the directions of an adjacency, the worst of which its guarantee must cover. Each is composed by
-// itself: the adversary knows all but one example, which is on one side in every step. Replacing is its own mirror
-// image.
+// directions returns the directions of an adjacency. The guarantee must cover the worst of them. Each direction is
+// composed separately, because the one differing example is in the same data set in every step. Replacing is
+// symmetric, and so needs only one direction.
 func (a Adjacency) directions() []direction {
 	if a == ReplaceOne {
 		return []direction{replacing}
@@ -132,8 +132,7 @@ func (p pair) logAbove(y float64) float64 {
 	return logAdd(math.Log1p(-p.q)+outside, math.Log(p.q)+logTail((y-1)/p.sigma))
 }
 
-// bounds returns y between which all of P lies but a mass of exp(logTail) on
-// either side.
+// bounds returns the interval outside which P has a mass of at most exp(logMass) on either side.
 func (p pair) bounds(logMass float64) (lo, hi float64) {
 	z := bisect(0, math.Sqrt(-2*logMass)+1, func(z float64) bool { return logTail(z) <= logMass })
 	lo, hi = -z*p.sigma, z*p.sigma
@@ -159,11 +158,10 @@ func bisect(lo, hi float64, holds func(float64) bool) float64 {
 	}
 }
 
-// nodes visits the nodes of a composite Gauss-Legendre rule on [a, b], each with
-// its share of P's mass and its loss. The rule's relative error is below
-// quadratureError for any factor that is linear in e^(-loss): the integrand's
-// logarithm changes by at most 1/scale for each unit of y, and the n-point rule on
-// a panel of w scales errs by about w²ⁿ·(n!)⁴/((2n+1)·(2n)!³).
+// nodes visits the nodes of a composite Gauss-Legendre rule on [a, b], each with its part of P's mass and its loss.
+// The rule's relative error is below quadratureError for any factor that is linear in e^(-loss): the integrand's
+// logarithm changes by at most 1/scale for each unit of y, and the n-point rule on a panel of w scales errs by
+// about w²ⁿ·(n!)⁴/((2n+1)·(2n)!³).
 func (p pair) nodes(a, b float64, visit func(mass, loss float64)) {
 	square := p.sigma * p.sigma
 	scale := func(y float64) float64 { return 1 / ((math.Abs(y)+1)/square + 1/p.sigma) }

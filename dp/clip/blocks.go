@@ -12,8 +12,9 @@ func AddMeans(sum []int32, units []uint32, m plan.Mechanism, write func(unit uin
 	return newBlocks(m).addMeans(sum, units, write)
 }
 
-// AddVectors is AddMeans for one vector a unit. It scales in float32 by vector kernels, so a coordinate may
-// differ from Contribution's in the last place. Stored runs fix which of the two a phase uses.
+// AddVectors is like AddMeans, for one vector per unit. It scales in float32 with SIMD kernels, so a coordinate may
+// differ from Contribution's in the last place. A phase must therefore keep to one of the two functions, or its
+// stored runs would resume with other bits.
 func AddVectors(sum []int32, units []uint32, m plan.Mechanism, write func(unit uint32, dst *Vector) error) error {
 	return newBlocks(m).addVectors(sum, units, write)
 }
@@ -30,7 +31,8 @@ func newBlocks(m plan.Mechanism) *blocks {
 	return &blocks{mechanism: m, unit: NewVector(make([]float32, m.Dim)), packed: make([]float32, m.Dim+kernel.Lanes)}
 }
 
-// pack moves the unit's blocks to b.packed, and returns their spans and the mechanism of so many coordinates.
+// pack moves the unit's blocks to b.packed. It returns their spans, and the mechanism with Dim set to their total
+// length.
 func (b *blocks) pack() (spans []span, part plan.Mechanism) {
 	part = b.mechanism
 	spans, part.Dim = b.unit.take(b.packed)
@@ -81,7 +83,8 @@ func (b *blocks) addVectors(sum []int32, units []uint32, write func(uint32, *Vec
 	return nil
 }
 
-// scale clips v, whole SIMD vectors, in grid units. It reports whether its nearest integers pass the exact check.
+// scale clips v and converts it to grid units, in place. The length of v is a multiple of kernel.Lanes. It reports
+// whether the integers nearest to the result pass the exact check of the norm.
 func scale(v []float32, m plan.Mechanism) bool {
 	var norms [kernel.Lanes]float64
 	var sqNorm float64

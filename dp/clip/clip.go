@@ -7,8 +7,8 @@
 // the side coordinates of a mechanism that has them: the loss, from 0 to
 // LossDelta, and the clip indicator, of size at most ClipDelta.
 //
-// Contribution is the reference for one whole vector. Every private sum of a run is made by one of three
-// functions, which share its Factor, its exact check and its tests:
+// Contribution is the reference for one whole vector. Every private sum of a run is made by one of three functions,
+// which have the same Factor, exact check and tests:
 //
 //   - AddGradients, for DP-SGD, whose gradients stay on a device;
 //   - AddVectors, for the mixture, the guide, labels and regions;
@@ -75,10 +75,10 @@ func Loss(loss float64, m plan.Mechanism) (int32, bool) {
 	return int32(math.RoundToEven(share * float64(m.LossDelta))), true
 }
 
-// Indicator returns the clip indicator of an example: ClipDelta if its gradient is
-// clipped and 0 if not, less the share absent of ClipDelta. In a sum of them an example
-// that is not there counts as that share of a clipped one. Its size is at most
-// ClipDelta, whatever absent is.
+// Indicator returns the clip indicator of an example: ClipDelta if its gradient is clipped and 0 if not, minus
+// absent·ClipDelta. After that shift, an example that is missing from the sum counts as clipped to the fraction
+// absent. With absent = 0.25 and ClipDelta = 100, a clipped example adds 75 and any other -25. The result's
+// magnitude is at most ClipDelta, whatever absent is.
 func Indicator(clipped bool, absent float64, m plan.Mechanism) int32 {
 	units := -int64(math.RoundToEven(absent * float64(m.ClipDelta)))
 	if clipped {

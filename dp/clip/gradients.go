@@ -2,8 +2,8 @@ package clip
 
 import "github.com/dploda/dploda/dp/plan"
 
-// gradients is a device's stream, which holds an example's gradient in each lane. The conformance suite of
-// the devices holds both methods against float64.
+// gradients is a device's stream, which holds an example's gradient in each lane. The devices' conformance suite
+// checks both methods against a float64 reference.
 type gradients interface {
 	// SquaredNorms sets dst[lane] to Σg².
 	SquaredNorms(dst []float64) error

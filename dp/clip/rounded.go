@@ -7,8 +7,8 @@ import (
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 )
 
-// roundedWithin reports, exactly, whether the nearest integers of x have at most a norm, which must be below 2³¹.
-// It is false if x has a NaN or an Inf. The length of x is a multiple of 16.
+// roundedWithin reports, exactly, whether x rounded to the nearest integers has an L2 norm of at most norm, which
+// must be below 2³¹. It is false if x has a NaN or an Inf. The length of x is a multiple of 16.
 func roundedWithin(x []float32, norm int64) bool {
 	if len(x)%kernel.Lanes != 0 || norm < 0 || norm > math.MaxInt32 {
 		panic("clip: roundedWithin needs whole vectors and a norm of 31 bits")

@@ -10,10 +10,11 @@ import (
 
 // Balance is what is left of a domain's budget, for people. The ledger decides on each run itself.
 type Balance struct {
-	// Epsilon bounds that of any run which the domain admits, at the domain's δ. A run comes closest
-	// to it if it samples like those that left it. In a domain that is used up, it is Fits.
+	// Epsilon is an upper bound, at the domain's δ, on the ε of any run that the domain would admit. A run comes
+	// closest to it if it samples like the runs whose unused charges make up the balance. In a domain that is used
+	// up, it equals Fits.
 	Epsilon float64
-	// Fraction is the same as a part of the budget's μ², or of the limit of a Rényi filter.
+	// Fraction is Epsilon expressed as a fraction of the budget's μ², or of the limit of a Rényi filter.
 	Fraction float64
 	// Fits is the ε of the largest Gaussian mechanism that the domain admits, which is about what any new run
 	// can take. It is far below Epsilon after a run that sampled few units: only one like it can use its spare charges.
@@ -100,7 +101,7 @@ func Enough(view ledger.View, d ledger.DomainView, runs []Cases) (func(ledger.Bu
 	if err != nil {
 		return nil, err
 	}
-	// The last of n more exchanges is offered at least 12/(n+3)² of what the next one is.
+	// The last of n more exchanges is offered at least 12/(n+3)² times the slack that the next one is offered.
 	slack := s.offer * min(1, 12/math.Pow(float64(len(runs)+3), 2))
 	var need float64
 	for part := range 2 { // each run's training part, then each run's last part

@@ -28,7 +28,7 @@ func AccountantsAdjacency(a ledger.Adjacency) account.Adjacency {
 	return account.AddRemove
 }
 
-// unusedOrder stands in the entry of a domain without a Rényi filter.
+// unusedOrder fills Register.Order, which must be valid even in a domain that has no Rényi filter.
 const unusedOrder ledger.Order = 20
 
 // Register returns the entry that registers a domain; the caller sets Prev.
@@ -98,15 +98,16 @@ func declared(a ledger.Admit, view ledger.View, d ledger.DomainView) (float64, e
 	return e * 1e6, err
 }
 
-// Suits refuses a domain for a run whose noise is for another adjacency, and one whose δ
-// allows one of the run's declared units to be published, as no run's own δ may: what its runs
-// promise together would be nothing. Once the domain was charged its images can go to no other
-// one, and its word stands as it is.
+// Suits refuses a domain that was registered for another adjacency than the run's noise is calibrated for. It also
+// refuses a domain whose δ is at least 1/n, for n declared units: publishing one random unit in full would satisfy
+// such a guarantee. The test of δ is skipped for public images, and once the domain has been charged, since its
+// images can then move to no other domain.
 func Suits(d ledger.DomainView, a ledger.Adjacency, phases []plan.Mechanism) error {
 	return SuitsUnits(d, a, phases[0].Nominal())
 }
 
-// SuitsUnits is Suits for n declared units, of which a run's phases may take a share.
+// SuitsUnits is like Suits, but is given the number n of declared units, since a run's phases may read only a
+// fraction of them.
 func SuitsUnits(d ledger.DomainView, a ledger.Adjacency, n int64) error {
 	if d.Register.Adjacency != a {
 		return fmt.Errorf("the run's noise is for the adjacency %s, data domain %q was registered for %s; set privacy.adjacency: %[3]s", a, d.Register.Domain, d.Register.Adjacency)
@@ -224,16 +225,16 @@ func Overdrawn(r ledger.RunView) bool {
 
 // Spending is what a domain's budget was used for.
 type Spending struct {
-	// Granted is the ε of all charges that the runs may make which were declared
-	// before the first one, or that restorations counted beyond, and Spent of those that were made. Once a run was
-	// admitted later they claim nothing, and are NaN: only the budget
-	// is promised.
+	// Granted is the ε of all charges that the declared runs (those admitted before the first charge) may make,
+	// including any that restorations counted beyond their reserves. Spent is the ε of the charges that were made.
+	// Both are NaN once a later run is admitted: ordinary composition is then not valid, and only the budget is
+	// promised.
 	Granted, Spent float64
-	// UsedShare and SpentShare are parts of a Rényi filter's limit: of what is spent
-	// or reserved and of what is spent.
+	// UsedShare and SpentShare are fractions of a Rényi filter's limit. UsedShare counts what is spent or reserved,
+	// and SpentShare only what is spent.
 	UsedShare, SpentShare float64
-	// Overdrawn: restorations counted charges beyond what the budget allows. It
-	// does not hold any more.
+	// Overdrawn says that restorations counted more charges than the budget allows, so that its guarantee does not
+	// hold.
 	Overdrawn bool
 }
 

@@ -18,7 +18,7 @@ type supply struct {
 	cases Cases
 	// overdraft holds the charges that restorations counted beyond a reserve. The next run pays for them.
 	overdraft []account.Event
-	// offer is the part of the allowance that the next exchange should use, in units of δ.
+	// offer is the most slack that the next exchange should use, as a probability like δ.
 	offer float64
 }
 
@@ -48,7 +48,8 @@ func newSupply(view ledger.View, d ledger.DomainView, base, allowance uint64) su
 			unspent[i].Steps = max(0, p.Held-p.Charges)
 		}
 		some := slices.ContainsFunc(unspent, func(e account.Event) bool { return e.Steps > 0 })
-		// Beyond maxCases a run's parts would be joined, which overstates what it leaves.
+		// Beyond maxCases, the run's training and parallel parts would be joined into one case. That would
+		// overstate what the run leaves, so its unused charges are then left out of the supply.
 		if own := casesOf(r.Admit.Phases, unspent); some && r.Ended() && len(s.cases)*len(own) <= maxCases {
 			s.cases = s.cases.and(own)
 		}

@@ -6,8 +6,8 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 )
 
-// TryFinish takes a run to its end on a copy of a ledger, without a crash: that is the least which
-// a run after it will find spent.
+// TryFinish takes a run to its end on a copy of a ledger, assuming that no crash wastes a charge. The copy then
+// shows the least that will be spent when a later run is admitted.
 func TryFinish(trial *ledger.Machine, id ledger.RunID) error {
 	for {
 		r, ok := trial.Run(id)
@@ -24,7 +24,7 @@ func TryFinish(trial *ledger.Machine, id ledger.RunID) error {
 }
 
 func nextEntry(r ledger.RunView, prev ledger.Hash) ledger.Entry {
-	fresh := [16]byte(prev[:16]) // no nonce or charge is named like it
+	fresh := [16]byte(prev[:16]) // the chain's head gives an id that no earlier nonce or charge has
 	id, p, open := r.Admit.Run, r.Phases[r.Current()], r.Open
 	if open != nil && open.Stale {
 		open = nil // its step is planned again

@@ -18,8 +18,8 @@ func Try(trial *ledger.Machine, e ledger.Entry) error {
 	return trial.Apply(raw).Err
 }
 
-// TryAdmit tries on a copy of a ledger whether its domain allows a run, and returns a with
-// the numbers that the domain asks for. Nothing else is to be tried on the copy after a refusal.
+// TryAdmit tests on a copy of a ledger whether the run's domain allows it, and returns a as Fill completes it.
+// Discard the copy after a refusal, because the search for a sufficient budget may have written revisions to it.
 func TryAdmit(trial *ledger.Machine, a ledger.Admit) (ledger.Admit, error) {
 	if err := checkRoom(trial, a.Phases); err != nil {
 		return a, err
@@ -34,7 +34,7 @@ func TryAdmit(trial *ledger.Machine, a ledger.Admit) (ledger.Admit, error) {
 	}
 	view := trial.View()
 	d, _ := view.Domain(a.Domain)
-	if view.Unused(a.Domain) && a.Unit == ledger.UnitGroup && d.Register.Unit != a.Unit { // the other way would weaken the promise
+	if view.Unused(a.Domain) && a.Unit == ledger.UnitGroup && d.Register.Unit != a.Unit { // a change from group to image would weaken the promise
 		return a, fmt.Errorf("the run protects one %s, and data domain %q was registered for one %s. No run has used it, "+
 			"so correct it with 'dploda domain register %[2]s --epsilon %[4]g --delta %g --unit %[1]s --adjacency %[6]s'",
 			a.Unit, a.Domain, d.Register.Unit, d.Budget.Epsilon(), d.Budget.Delta(), d.Register.Adjacency)

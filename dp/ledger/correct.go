@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Correct registers a domain anew that no run has used, with another unit, adjacency or budget. Nothing
-// was released under the earlier promise, so nobody can have relied on it.
+// Correct registers an unused domain again, with another unit, adjacency or budget. Nothing was released under the
+// earlier promise, so nobody can have relied on it.
 //
 // It is an entry of its own because a raft log also holds the entries that were refused: a second
 // Register must stay refused when that log is replayed.

@@ -125,8 +125,8 @@ type domain struct {
 	revisions []Revise
 	versions  []VersionID
 	runs      []*run
-	// charged: some run of the domain was charged, and declared is from then on
-	// what the runs admitted before might cost in all, whatever becomes of them.
+	// charged says that some run of the domain was charged. At that moment, declared is fixed at the most that the
+	// runs admitted until then could cost a Rényi filter, whatever becomes of them.
 	charged  bool
 	declared uint64
 	// exchange is the last one, exchangeBudget the budget at its time, and slack that of all exchanges.
@@ -289,8 +289,8 @@ func (d *domain) beginCharging() {
 	}
 }
 
-// used counts the charges made where no more can follow, else those reserved,
-// and those that a Restore counted beyond.
+// used returns what the run takes from a Rényi filter. A phase that has ended counts with the charges that it made.
+// Any other phase counts with all that it reserved, or with more if a Restore counted more.
 func (r *run) used() uint64 {
 	return r.cost(func(i int) int {
 		p := r.phases[i]
@@ -306,7 +306,8 @@ func (r *run) reserved() uint64 {
 	return r.cost(func(i int) int { return r.admit.Phases[i].Charges() })
 }
 
-// cost is the most that so many charges of each phase cost one unit.
+// cost returns what the given numbers of charges cost one unit at most. A unit is read either by the parallel
+// phases or by the others, so the larger of the two sums counts.
 func (r *run) cost(charges func(phase int) int) uint64 {
 	var training, parallel uint64
 	for i, m := range r.admit.Phases {

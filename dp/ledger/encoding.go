@@ -68,8 +68,7 @@ func PrevOf(raw []byte) Hash {
 	return h
 }
 
-// errBeforeDomains: a ledger of the first version says nothing of domains, so
-// that nothing can be charged to one.
+// errBeforeDomains refuses a ledger of format 1. That format has no data domains, so no run can be charged in it.
 var errBeforeDomains = errors.New("this ledger was begun by a version of dploda that kept no data domains, and cannot go on; begin a new one in another folder with --state")
 
 // Decode reads what Encode wrote and nothing else: any changed, missing or
@@ -232,7 +231,7 @@ func (r *reader) entry() (Entry, error) {
 		return nil, fmt.Errorf("a ledger entry has the unknown kind %d", kind)
 	}
 	if _, id, _ := e.head(); id != run {
-		r.fail() // the entry of no run names one
+		r.fail() // an entry that belongs to no run must have a zero run id
 	}
 	return e, r.err
 }

@@ -84,7 +84,7 @@ type Admit struct {
 	// charges that this run and the domain's others may make, if the domain was
 	// never charged; else 0.
 	Declared uint64
-	Exchange *Exchange // of a run after the domain's first charge, unless a Rényi filter holds it
+	Exchange *Exchange // set for a run after the domain's first charge, unless the domain has a Rényi filter
 	Roster   *Roster   // nil in a run of one site
 }
 
@@ -128,9 +128,9 @@ type Commit struct {
 	NewState  Hash
 }
 
-// Complete closes a phase whose planned steps are all committed, one whose
-// charges are all spent, or a joint one, which another site may have ended. What its reserve did not use can never be
-// charged again.
+// Complete ends a phase. It is accepted if the planned steps are all committed or the charges are all spent, and at
+// any time in a joint phase, which another site may have ended. The phase can never be charged again, even if some
+// of its reserve is left.
 type Complete struct {
 	Run   RunID
 	Prev  Hash

@@ -68,8 +68,9 @@ func (d *domain) affordsExchange(a Admit) error {
 	return nil
 }
 
-// settle records an exchange. It has taken the charges that ended runs did not make, and paid for
-// those that a Restore counted beyond a reserve.
+// settle records an exchange. The exchange has absorbed the unused charges of ended runs, and has paid for those
+// that a Restore counted beyond a reserve. Setting held to the charges made keeps the next exchange from counting
+// either again.
 func (d *domain) settle(x Exchange) {
 	d.exchange = x
 	d.exchangeBudget = d.budget

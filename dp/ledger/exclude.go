@@ -30,8 +30,9 @@ func (r *Roster) Names(set SiteSet) (names []string) {
 
 // Exclude leaves sites out of a joint run, for good. Later charges pay for plan.Mechanism.Without.
 //
-// A Plan that was charged before is stale. It stays charged, since the sites that are left out may yet complete its
-// total. It is committed if one of the remaining sites has that total, and else replaced by a new Plan.
+// An open Plan that was charged before the Exclude is called stale. It stays charged, since the sites that are left
+// out may yet complete its total. It is committed if one of the remaining sites has that total, and otherwise
+// replaced by a new Plan.
 type Exclude struct {
 	Run     RunID
 	Prev    Hash

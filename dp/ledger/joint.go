@@ -15,9 +15,9 @@ type Roster struct {
 	Agreement Hash // of the settings and keys that all have approved
 }
 
-// Send says that the masked share of a charged Plan, durable under the hash Blob, is the site's one share of the
-// step: two shares in two totals would give their difference away. No other Plan of the step can follow, unless an
-// Exclude does.
+// Send fixes the site's summand for a step: the noised sum of a charged Plan, which is stored masked under the hash
+// Blob. No other Plan of the step can follow, unless an Exclude comes first. If two summands of one site entered
+// two totals, subtracting the totals would cancel the other sites' noise.
 type Send struct {
 	Run    RunID
 	Prev   Hash
@@ -33,8 +33,8 @@ func (e Send) appendFields(b []byte) []byte {
 	return slices.Concat(b, e.Plan[:], e.Charge[:], e.Blob[:])
 }
 
-// Bind names the one attempt under whose masks the share of a Send leaves the site. Attempt is a hash of the ids of
-// all sites' charges, so a site that was rolled back and has drawn another share gets other masks.
+// Bind names the one attempt under whose masks the summand of a Send leaves the site. Attempt is a hash of the ids
+// of all sites' charges, so a site that was rolled back and has drawn another summand gets other masks.
 type Bind struct {
 	Run     RunID
 	Prev    Hash
@@ -111,7 +111,8 @@ func (r *reader) roster() *Roster {
 // ErrRestoredJoint refuses a step that the lost ledger may have sent.
 var ErrRestoredJoint = errors.New("a site whose ledger was restored cannot go on with the others, since it lacks steps that they may have taken")
 
-// mayPlanJoint holds a Plan of a joint phase to one vector under each mask.
+// mayPlanJoint refuses a Plan that could give this site a second summand for one step and roster; see Send. After a
+// Restore, the lost entries may have held the first.
 func (r *run) mayPlanJoint() error {
 	switch {
 	case len(r.restores) > 0:

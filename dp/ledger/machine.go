@@ -66,8 +66,7 @@ type openPlan struct {
 	attempt Hash
 }
 
-// Answer is the machine's own word on one entry. Err is nil exactly if the
-// entry is in the ledger.
+// Answer is the result of applying one entry. Err is nil exactly if the entry is in the ledger.
 type Answer struct {
 	Err     error
 	Hash    Hash // of the entry; the new head if it was accepted
@@ -258,7 +257,7 @@ func (r *run) complete(e Complete) error {
 		return fmt.Errorf("run %s is complete", e.Run)
 	}
 	m, p := r.admit.Phases[i], &r.phases[i]
-	// A phase without a charge left may end short: what fewer steps released is as private.
+	// A phase without a charge left may end short of its steps, since fewer steps only release less.
 	if e.Phase != m.Phase || p.commits != m.Steps && p.charges < m.Charges() && !m.Joint() {
 		return fmt.Errorf("phase %q cannot be completed: phase %q has committed %d of %d steps", e.Phase, m.Phase, p.commits, m.Steps)
 	}

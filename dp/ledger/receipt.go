@@ -7,9 +7,9 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 )
 
-// ChargeReceipt proves that a Charge was accepted just now, at this process's
-// own request, and pays for one noise draw. Only Machine.Apply makes one. All
-// copies of a receipt are one: Consume succeeds once.
+// ChargeReceipt proves that a Charge was accepted just now, at this process's own request, and pays for one noise
+// draw. Only Machine.Apply makes one. Copies of a receipt refer to the same state, so Consume succeeds only once
+// among them all.
 type ChargeReceipt struct{ r *receipt }
 
 type receipt struct {

@@ -8,13 +8,13 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 )
 
-// Restore says that the ledger after the entry before was lost, with Charges of a
-// phase in it, and that the run goes on from there under a new secret.
+// Restore records that the ledger's entries after Prev were lost, that they held at most Charges charges of a
+// phase, and that the run goes on from Prev under a new secret.
 //
-// It is accepted whatever the phase has left: charges that may have been made
-// were made, for all that is promised, and refusing to count them would promise
-// more than what holds. What goes beyond the reserve overdraws the domain, for
-// everybody to see, and no later run gets it.
+// A Restore is accepted even if the phase has fewer charges left. The lost charges may have been made, so refusing
+// to count them would understate ε. For example, if 10 charges are left and 25 may have been lost, all 25 count.
+// The 15 beyond the reserve stay visible in the ledger, and must be paid from the domain's budget before any later
+// run is admitted.
 //
 // An entry counts for one phase. The entries of one restoration have the same
 // Incarnation.

@@ -48,7 +48,8 @@ func (b Budget) Validate(testMode bool) error {
 	case b.DeltaNumerator == 0 || b.DeltaNumerator > 1e9 || b.DeltaExponent > 30:
 		return errors.New("the budget's delta is 0 or needs more than nine digits or thirty decimal places")
 	}
-	// A delta of 1 or more would promise nothing. In integers, for replicas compare nothing else.
+	// A delta of 1 or more would promise nothing. The test counts digits, because the state machine compares only
+	// integers, so that all replicas agree.
 	for d, i := b.DeltaNumerator, uint8(0); d > 0; d, i = d/10, i+1 {
 		if i == b.DeltaExponent {
 			return errors.New("the budget's delta is not below 1")

@@ -6,8 +6,7 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 )
 
-// View is a copy of what the machine knows, for those who decide and those who
-// account.
+// View is a copy of the machine's state, for code that proposes entries or computes ε.
 type View struct {
 	Head    Hash
 	Entries int
@@ -58,8 +57,8 @@ type RunView struct {
 	Published []Hash // the List of each Publish
 }
 
-// BeyondSteps is how many charges the run has beyond its steps: what crashes have cost it. One
-// whose Commit is under way is none of them, nor are those that a Restore has counted.
+// BeyondSteps returns how many charges crashes have wasted: those that led to no Commit. It counts neither the open
+// Plan's charge, whose Commit may still come, nor the charges that a Restore added.
 func (r RunView) BeyondSteps() (charges int) {
 	for _, p := range r.Phases {
 		charges += p.Charges - p.Lost - p.Commits
@@ -100,7 +99,7 @@ type OpenPlan struct {
 	Sent    bool     // it has its Send
 	Attempt Hash     // of its Bind; zero before
 	Without SiteSet  // the sites that were left out when it was charged
-	Stale   bool     // more have been since: see Exclude
+	Stale   bool     // more sites have been left out since: see Exclude
 }
 
 // View returns a copy of the machine's state.

@@ -9,11 +9,12 @@ import (
 	"sync/atomic"
 )
 
-// chunk is how many coordinates share a stream. It is fixed, so that the noise
-// of a coordinate depends on the key alone and not on who draws it.
+// chunk is how many coordinates are drawn from one stream. It is fixed, so that the noise of a coordinate depends
+// on the key alone and not on which goroutine draws it.
 const chunk = 4096
 
-// yieldEvery chunks take a quarter of a millisecond. Yielding wakes a thread, which is too dear for each chunk.
+// yieldEvery is the number of chunks between two yields, about a quarter of a millisecond of work. Yielding wakes a
+// thread, which is too costly to do after each chunk.
 const yieldEvery = 8
 
 // stream deals the key stream of AES-256 in counter mode as words. Stream i of a

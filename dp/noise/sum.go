@@ -11,9 +11,8 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 )
 
-// ExactSum is the un-noised sum of a Plan's contributions. It can be given to
-// AddNoise, once, or wiped; it cannot be read, printed or encoded. All copies
-// of an ExactSum are one.
+// ExactSum is the un-noised sum of a Plan's contributions. It can be given to AddNoise, once, or wiped; it cannot
+// be read, printed or encoded. Copies of an ExactSum refer to the same values, so using one uses them all.
 type ExactSum struct{ s *exactSum }
 
 type exactSum struct {
@@ -65,13 +64,12 @@ type NoisedSum struct {
 // every call returns the same slice.
 func (n NoisedSum) Values() []int32 { return n.values }
 
-// AddNoise releases sum: it adds round(N(0, SigmaInt²)) to every coordinate,
-// modulo 2³², independently. The receipt must be of an accepted Charge of the
-// sum's own Plan, and src of the same mechanism and predictable only in a run
-// that was admitted in test mode; else nothing is touched. From
-// there on sum, receipt and source are used up, whether AddNoise succeeds or
-// finds one of them used before, and the exact sum's memory holds the noised
-// sum or zeros.
+// AddNoise releases sum: it adds independent round(N(0, SigmaInt²)) to every coordinate, modulo 2³².
+//
+// The receipt must be for an accepted Charge of the sum's own Plan. The source must be for the same mechanism, and
+// may be predictable only if the run was admitted in test mode. If these checks fail, nothing is touched. Once they
+// pass, sum, receipt and source are all used up, even if one of them turns out to have been used before. The exact
+// sum's memory then holds the noised sum or zeros.
 func AddNoise(sum ExactSum, r ledger.ChargeReceipt, src *Source) (NoisedSum, error) {
 	if r.Mechanism().Joint() {
 		return NoisedSum{}, errors.New("one site's part of the noise is too little for a release: it must be masked")
@@ -79,8 +77,9 @@ func AddNoise(sum ExactSum, r ledger.ChargeReceipt, src *Source) (NoisedSum, err
 	return add(sum, r, src)
 }
 
-// AddShare is AddNoise for a joint phase, with noise of ShareSigma. Such a share is as private as
-// an exact sum: mask alone sees it, must not keep it, and returns what may leave the site.
+// AddShare is AddNoise for a joint phase, with noise of ShareSigma. The result is the site's summand, which has too
+// little noise to be released. So only the function mask sees it. That function must not keep it, and returns the
+// masked sum that may leave the site.
 func AddShare(sum ExactSum, r ledger.ChargeReceipt, src *Source, mask func(share []int32) []int32) ([]int32, error) {
 	share, err := add(sum, r, src)
 	if err != nil {

@@ -8,17 +8,17 @@ import (
 const (
 	// maxSites bounds the sites of a joint run.
 	maxSites = 64
-	// minShareSigma is the least ShareSigma/√Trusted. From there on, a sum of rounded shares is
-	// post-processing of one Gaussian draw: docs/mechanism.md has the lemma.
+	// minShareSigma is the least ShareSigma/√Trusted. From there on, the sum of the sites' rounded noise is, up to
+	// a negligible error, post-processing of one Gaussian draw: docs/mechanism.md has the lemma.
 	minShareSigma = 100
 )
 
 // Joint reports that the phase's sums are added up over several sites.
 func (m Mechanism) Joint() bool { return m.Sites > 0 }
 
-// Shared returns m as a phase of so many sites, of which some are trusted to add their share of
-// the noise and keep it secret. The noise multiplier is never smaller than m's, and the grid
-// leaves room for the shares of all.
+// Shared returns m as a joint phase of so many sites, of which some are trusted to add their part of the noise and
+// keep it secret. The noise multiplier is never smaller than m's, and the grid leaves room for the noise of all
+// sites.
 func (m Mechanism) Shared(sites, trusted int) (Mechanism, error) {
 	m.Sites, m.Trusted = sites, trusted
 	if err := m.validateSites(); err != nil {
@@ -28,8 +28,9 @@ func (m Mechanism) Shared(sites, trusted int) (Mechanism, error) {
 	return m, m.Validate()
 }
 
-// ShareSigma returns the standard deviation of the noise that one coordinator draws: the least
-// integer s with Trusted·s² ≥ SigmaInt².
+// ShareSigma returns the standard deviation of the noise that one coordinator draws: the least integer s with
+// Trusted·s² ≥ SigmaInt², so that the trusted sites' noise alone is enough. With SigmaInt = 1000 and 4 trusted
+// sites of 9, each site draws s = 500, and the total has 1500.
 func (m Mechanism) ShareSigma() int64 {
 	if !m.Joint() {
 		return m.SigmaInt
@@ -75,8 +76,9 @@ func (m Mechanism) validateShare() error {
 }
 
 // Without returns the mechanism of a joint phase's steps once so many sites are left out. Each of them may have
-// been a trusted one, so h' = max(1, h − sites), and the shares grow. A site that is left alone draws the whole noise.
-// Sampling rate, Delta and SigmaInt stay, and so does ε.
+// been a trusted one, so Trusted falls by their number, though not below 1, and each remaining site draws more
+// noise. For example, 5 sites with 4 trusted become 3 sites with 2 trusted when two are left out. A site that is
+// left alone draws the whole noise. Sampling rate, Delta and SigmaInt stay, and so does ε.
 func (m Mechanism) Without(sites int) Mechanism {
 	if m.Sites-sites < 2 {
 		m.Sites = 0

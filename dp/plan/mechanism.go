@@ -21,8 +21,8 @@ import (
 //
 //	round(Σ_{i in sample} v_i + N(0, SigmaInt²)),  v_i ∈ ℤ^Dim, ‖v_i‖₂ ≤ Delta,
 //
-// an example being in the sample with probability QThreshold/2⁶⁴, independently
-// of all others. Make one with New; Validate holds one that came from elsewhere.
+// an example being in the sample with probability QThreshold/2⁶⁴, independently of all others. Make one with New,
+// and check one from elsewhere with Validate.
 type Mechanism struct {
 	// Phase names the phase within its run, such as "mixture" or "finetune".
 	Phase string
@@ -58,11 +58,12 @@ type Mechanism struct {
 	// ClipDelta is the most that an example adds to the clip indicator, or takes
 	// from it, in grid units. 0: there is no such coordinate.
 	ClipDelta int64
-	// Parallel declares that the phase reads only examples which the run's phases without this mark never read, and
-	// that each example's part follows from itself alone. The run then costs the dearer of its two parts.
+	// Parallel declares that the phase reads only examples which the run's other, non-parallel phases never read,
+	// and that each example alone decides to which of the two parts it belongs. One example then affects only one
+	// part, so the run's ε is the larger of the two parts' values.
 	Parallel bool `json:",omitempty"`
-	// Sites, unless 0, add up their sums, each with its share of the noise (ShareSigma). The shares of any
-	// Trusted sites make up SigmaInt. Divisor then stands for the examples of all sites.
+	// Sites, unless 0, is the number of sites that add up their sums, each with its own noise of ShareSigma. The
+	// noise of any Trusted of them makes up SigmaInt. Divisor then stands for the examples of all sites.
 	Sites, Trusted int `json:",omitempty"`
 }
 
@@ -71,8 +72,8 @@ const (
 	// in a step with probability at most 2^-TailBits, if the data set has the
 	// nominal size. An overflow would cost utility, never privacy.
 	TailBits = 40
-	// RoomBits and SlackNominal state SampleRoom. The declared size may be
-	// rounded down, and old.
+	// RoomBits and SlackNominal determine SampleRoom. The data set may have SlackNominal times its declared size,
+	// because that size may be rounded down or out of date.
 	RoomBits     = 64
 	SlackNominal = 4
 	leastRoom    = 256
@@ -170,8 +171,8 @@ func (m Mechanism) MeanScale() float64 { return m.GridUnit() / m.Divisor }
 // released mean loss: LossBound/(LossDelta·Divisor).
 func (m Mechanism) LossScale() float64 { return m.LossBound / float64(m.LossDelta) / m.Divisor }
 
-// ClipShareScale returns the factor that turns the noised clip indicator into
-// the released share of clipped gradients: 1/(ClipDelta·Divisor).
+// ClipShareScale returns the factor that turns the noised clip indicator into the released fraction of clipped
+// gradients: 1/(ClipDelta·Divisor).
 func (m Mechanism) ClipShareScale() float64 { return 1 / float64(m.ClipDelta) / m.Divisor }
 
 // NoiseStd returns the standard deviation of the noise in the released mean,
@@ -192,11 +193,10 @@ func (m Mechanism) MostExamples() int {
 	return int(math.Max(leastRoom, SlackNominal*m.nominal()))
 }
 
-// SampleRoom returns how many ids what a worker is sent in one step has room
-// for, so that its length tells nothing of the sample. It is a function of
-// public values: the sample of up to MostExamples examples exceeds it with
-// probability at most 2^-RoomBits (Bernstein's inequality as in BatchBound, for
-// variance Nq), and is an error then.
+// SampleRoom returns the number of ids to which a worker's assignment is padded, so that the message's length tells
+// nothing of the sample. It depends only on public values. A sample from up to MostExamples examples exceeds it
+// with probability at most 2^-RoomBits (Bernstein's inequality as in BatchBound, for variance Nq). Such a sample is
+// an error.
 func (m Mechanism) SampleRoom() int {
 	if m.Everyone {
 		return m.MostExamples()

@@ -1,12 +1,11 @@
 // Package release gives a program of one process the privacy mechanism in a few lines: means of
 // private vectors, each with its noise, and a ledger that was charged before.
 //
-// Sampler, clipping, grid, noise and accounting are those of dploda's training, and so is the
-// ledger: what it exports, domain.Verify and 'dploda inspect' read. What an example may
-// contribute at most, how often and with how much noise is fixed when a run is admitted; nothing
-// else has to be right for the guarantee to hold, but for three things that only the caller
-// knows: an example's vector depends on that example and on what was released, the entries are
-// stored as Open asks for, and nobody sees the examples themselves.
+// Sampler, clipping, grid, noise, accounting and ledger are those of dploda's training, so domain.Verify and
+// 'dploda inspect' can read the exported ledger. A run's admission fixes how much an example may contribute, how
+// often, and with how much noise. The caller must ensure only three things for the guarantee to hold: an example's
+// vector depends only on that example and on released values, the entries are stored as Open requires, and nobody
+// sees the examples themselves.
 package release
 
 import (
@@ -30,16 +29,16 @@ import (
 type Ledger struct {
 	machine *ledger.Machine
 	store   func(entry []byte) error
-	broken  error // of store: what is durable is not known any more
+	broken  error // the error of store, after which it is unknown which entries are durable
 }
 
-// Open goes on with a ledger: entries are all that store was given before, in their order, and
-// none at the first time. store is called with each new entry and must return when it is
-// durable, behind the others: no noise is drawn before its charge is. After an error of store
-// the ledger takes nothing more; open it again from what was stored.
+// Open continues a ledger from entries, which are all that store was given before, in order. A new ledger has none.
+// Each new entry is passed to store, which must append it and return only when it is durable, so that no noise is
+// drawn before its charge is safe. After an error of store the ledger accepts nothing more; open it again from what
+// was stored.
 //
-// Runs that were open end here: the secret of their samples was forgotten with their process.
-// What they had not spent is their domain's again.
+// Open closes any run that was still open, because the secret key of its samples was lost with its process. What
+// such a run had not spent returns to its domain.
 func Open(entries [][]byte, store func(entry []byte) error) (*Ledger, error) {
 	machine, err := ledger.Replay(entries)
 	if err != nil {
@@ -76,9 +75,8 @@ func (l *Ledger) apply(e ledger.Entry) (ledger.Answer, error) {
 	return a, l.broken
 }
 
-// Register gives the examples of a name a budget, once for all runs on them: one example more
-// or less changes the distribution of everything released by at most that much. A name that
-// has the budget already keeps it.
+// Register sets one budget for all runs on the examples called name. The budget bounds how much one example more or
+// less can change the distribution of everything released. Registering the same name and budget again does nothing.
 func (l *Ledger) Register(name string, b ledger.Budget) error {
 	if d, ok := l.machine.View().Domain(name); ok && d.Register.Budget == b {
 		return nil
@@ -119,8 +117,8 @@ func (l *Ledger) Admit(name string, m plan.Mechanism) (*Run, error) {
 	r := &Run{ledger: l, mechanism: m}
 	rand.Read(r.id[:]) // never fails
 	rand.Read(r.secret[:])
-	// Each run has a version of the examples, known or not: the ledger does not tell whether
-	// they changed.
+	// Each run attaches a new version of the examples, even if they are unchanged, so that the ledger does not show
+	// whether they changed.
 	attach := ledger.Attach{Prev: trial.Head(), Domain: name, Version: ledger.VersionID(r.id)}
 	if err := domain.Try(trial, attach); err != nil {
 		return nil, err

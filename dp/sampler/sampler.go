@@ -3,8 +3,8 @@
 // alone. Nobody's membership moves anybody else's coin, and any machine that
 // holds the secret finds the same sample, in any order.
 //
-// The secret and the Sampler stay with the coordinator. Workers get the ids of
-// their share and a DrawKey, from which the sampling key cannot be found.
+// The secret and the Sampler stay with the coordinator. A worker gets the ids of its assigned examples and a
+// DrawKey, from which the sampling key cannot be found.
 package sampler
 
 import (
@@ -43,9 +43,9 @@ type Sampler struct {
 // Coins returns the Sampler of p under the run's secret.
 func Coins(secret [32]byte, p Plan) *Sampler { return newSampler(secret, purposeSample, p) }
 
-// KindCoin returns the function by whose value an example of p finds the kind of device
-// that computes it, in a run on several. It is uniform on [0, 2⁶⁴) and independent of the
-// coins of the sample.
+// KindCoin returns each example's coin for choosing the kind of device that computes it, in a run on several kinds.
+// Kinds round differently, so the choice must not depend on who else is in the sample. The coin is uniform on [0,
+// 2⁶⁴), and independent of the coins of the sample.
 func KindCoin(secret [32]byte, p Plan) func(id uint32) uint64 {
 	return newSampler(secret, purposeKinds, p).Coin
 }
