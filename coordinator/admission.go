@@ -168,8 +168,8 @@ func (c *Coordinator) sameImages(ctx context.Context, then ledger.Admit) error {
 	return c.refuseWithdrawn(ctx, then)
 }
 
-// hasOthers reports whether a run's tags hold an image that its record lacks. Fewer images are no harm: somebody may
-// have withdrawn.
+// hasOthers reports whether a run's tags hold an image that its record lacks. Missing images are allowed, since
+// somebody may have withdrawn.
 func hasOthers(now []tags.Tag, known tags.Record) bool {
 	return slices.ContainsFunc(tags.Images(now), func(tag tags.Tag) bool { return !tags.Has(known.Tags, tag) })
 }
@@ -189,7 +189,9 @@ type placement struct {
 	attach *ledger.Attach
 	store  *tags.Store
 	record tags.Record
-	// regrouped is a refusal for which the ledger may have better words, since the run has the other kind of unit.
+	// regrouped is the register's refusal of a run that groups its images otherwise than earlier runs did. It is
+	// held back if the run also has another kind of unit than its domain, because the ledger's refusal then names
+	// the cause better.
 	regrouped error
 }
 

@@ -14,8 +14,8 @@ func (s *Store) PutPublic(ctx context.Context, b []byte) error {
 	return deposedBy(s.files.PutPublic(ctx, term, b))
 }
 
-// HoldPublic returns the indices of the hashes whose files this replica lacks. It must be the leader. If it lacks none,
-// a quorum has the files and keeps them for an hour.
+// HoldPublic returns the indices of the hashes whose files this replica lacks. This replica must be the leader. If
+// it lacks none, a quorum has the files and keeps them for an hour.
 func (s *Store) HoldPublic(ctx context.Context, hashes [][32]byte) (lacking []int, err error) {
 	term, leads := s.Leads()
 	if !leads {

@@ -39,8 +39,9 @@ const (
 	partialFolder = ledgerFolder + ".partial"
 )
 
-// carried is the content of carriedFile. The replica's id is random. A coordinator whose disk was wiped therefore has
-// another id, and cannot get the ledger a second time, without the charges made in between.
+// carried is the content of carriedFile. It names the one replica that may take the ledger, by its random id. A
+// coordinator whose disk was wiped has a new id, so it cannot take the site's ledger a second time. That copy would
+// lack the charges that the cluster has made since.
 type carried struct {
 	Cluster string `json:"cluster"`
 	Replica string `json:"replica"`
@@ -70,8 +71,8 @@ func readCarried(stateDir string) (*carried, error) {
 	return m, nil
 }
 
-// RefuseCarried refuses a site whose ledger went on in a cluster: what was spent
-// there is not known here.
+// RefuseCarried refuses a site whose ledger was carried into a cluster, because this copy does not know what the
+// cluster has spent since.
 func RefuseCarried(stateDir string) error {
 	m, err := readCarried(stateDir)
 	if err != nil || m == nil {
@@ -100,10 +101,10 @@ type migration struct {
 	interrupt func(step string) error
 }
 
-// carry makes the ledger of c.From, with its keys, tags and checkpoints, the ledger of the new cluster. It first marks
-// the site as carried, and only then makes the cluster's ledger usable. After a crash in between neither can spend, and
-// the same command continues. Last it destroys the runs' secrets at the site. If all this was done before, it does
-// nothing.
+// carry makes the ledger of c.From, with its keys, tags and checkpoints, the ledger of the new cluster. It first
+// marks the site as carried, and only then makes the cluster's ledger usable, so that the two copies can never both
+// spend. After a crash in between, neither can, and the same command continues. Last it destroys the runs' secrets
+// at the site. If all this was done before, it does nothing.
 func carry(stateDir string, c *Cluster) error {
 	mig := &migration{from: *c.From, to: stateDir, cluster: c, address: raft.ServerAddress(c.Port.RaftLayer().Addr().String()), interrupt: c.interrupt}
 	if mig.interrupt == nil {
@@ -291,7 +292,7 @@ func (mig *migration) copyRun(r ledger.RunView) error {
 			}
 			for _, ref := range refs {
 				if _, err := checkpoint.ReadFile(store.Path(ref)); err != nil {
-					continue // damaged: nobody can use it
+					continue // a damaged file is of no use to the cluster
 				}
 				name := path.Join(where, filepath.Base(store.Path(ref)))
 				if err := mig.copyFile(name); err != nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/dploda/dploda/internal/format/jsonfile"
 )
 
-// keptCheckpoints is 2 so that, if the newest is damaged, the one before it and the noised sums committed since lead to
-// the same state.
+// keptCheckpoints is 2 so that a damaged newest checkpoint loses nothing: the one before it, with the noised sums
+// committed since, leads to the same state.
 const keptCheckpoints = 2
 
 // defaultLeastContinued is the size of ledger and training curve below which a checkpoint always holds them whole.
@@ -36,7 +36,8 @@ type checkpointWriter struct {
 type checkpointBase struct {
 	ref     checkpoint.Ref
 	growing []checkpoint.Section
-	// written is the bytes of all continuations. When they exceed the base's own, a new base is cheaper.
+	// written is the total number of bytes that the continuations have added to the growing sections. Once it
+	// exceeds the size of these sections in the base, a new base is cheaper.
 	written int
 }
 
@@ -146,7 +147,8 @@ func (f *phaseFiles) summarize(ref checkpoint.Ref, sections []checkpoint.Section
 }
 
 // retain removes all checkpoints except the newest keptCheckpoints and their bases. It also removes the noised sums
-// that the oldest of these newest covers. The sums of the newest commits always stay; last says how many.
+// that are already part of every kept checkpoint: with checkpoints after 40 and 60 commits, the first 40 sums go.
+// Two kinds of sum always stay: that of the open Plan, and those of the newest commits, as many as last says.
 func (f *phaseFiles) retain(commits []commit, last int, open *ledger.OpenPlan) error {
 	here, err := f.checkpoints.List()
 	if err != nil || len(here) == 0 {
@@ -186,7 +188,8 @@ func (f *phaseFiles) retain(commits []commit, last int, open *ledger.OpenPlan) e
 	return f.sums.Recycle(func(r checkpoint.Ref) bool { return needed[r.Label] })
 }
 
-// newestOf returns the checkpoints from which the stored sums lead on. Older ones are only kept as bases.
+// newestOf returns the newest keptCheckpoints of refs. Only these can be resumed from, since the sums that follow
+// older checkpoints are removed. Older ones are kept only as bases.
 func newestOf(refs []checkpoint.Ref) []checkpoint.Ref {
 	return refs[max(0, len(refs)-keptCheckpoints):]
 }

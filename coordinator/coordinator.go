@@ -14,8 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
-// Coordinator holds one run and the site's ledger. Its methods are for one
-// goroutine, Ledger, Events and Export excepted.
+// Coordinator holds one run and the site's ledger. Only Ledger, Events and Export are safe for concurrent use.
 type Coordinator struct {
 	opt     Options
 	log     *slog.Logger
@@ -67,7 +66,7 @@ func Open(ctx context.Context, o Options) (_ *Coordinator, err error) {
 func (c *Coordinator) enter(ctx context.Context) error {
 	for {
 		changed := c.store.Watch()
-		c.withdrawals = c.store.Withdrawals() // before the run is checked against them, which may be more by then
+		c.withdrawals = c.store.Withdrawals() // count first: a withdrawal that arrives during the check then counts as unchecked
 		term, leading := c.ledger.leads()
 		if leading {
 			err := c.enterLeading(ctx, term)
@@ -108,8 +107,9 @@ func (c *Coordinator) enterLeading(ctx context.Context, term uint64) error {
 	return c.recallSecrets(ctx)
 }
 
-// checkFiles refuses a ledger that knows less than the files on this disk show. It needs a current ledger, and runs
-// before anything is added to it.
+// checkFiles refuses a ledger that lacks the run, or one of its charges, although files on this disk show them.
+// Such a ledger was lost or rolled back, and would count too little ε. The ledger must be current, and nothing may
+// be added to it before this check.
 func (c *Coordinator) checkFiles() error {
 	view := c.ledger.fsm.view()
 	known := chargeIDs(c.run, c.ledger.fsm.events())
@@ -204,7 +204,7 @@ func (c *Coordinator) propose(kind string, make func(prev ledger.Hash) ledger.En
 	return answer, c.arrow("after " + kind)
 }
 
-// errUnknown: the entry may or may not be in the ledger.
+// errUnknown says that a proposed entry may or may not be in the ledger.
 type errUnknown struct{ error }
 
 func (e errUnknown) Unwrap() error { return e.error }

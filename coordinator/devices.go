@@ -13,8 +13,9 @@ import (
 // contribution differently, so a sum must come from one type, or be split among types by the examples' own coins (see
 // internal/core/kinds.go).
 //
-// That holds because the types belong to a fleet, and a fleet to one core. With a new fleet the coordinator begins a
-// new core. An open Plan without a charge then keeps its nonce and its sample, but nothing that was computed for it.
+// A change of type cannot mix two types in one sum. The types belong to a fleet, and the coordinator begins a new
+// core for each new fleet. An open Plan without a charge then keeps its nonce and its sample, but nothing that was
+// computed for it.
 
 // ComputedOn returns the device types that a run's newest Plan names; none before the first Plan.
 func (s *Store) ComputedOn(run [16]byte) []string {

@@ -60,14 +60,14 @@ type stepSum struct {
 	values []int32
 }
 
-// sections encodes the sum, with its values in the section called name. The result may share their memory.
+// sections encodes the sum, with its values in the section called name. The result may point into s.values.
 func (s stepSum) sections(name string) []checkpoint.Section {
 	return []checkpoint.Section{
 		{Name: fromSection, Data: append(binary.BigEndian.AppendUint64(nil, s.from.step), s.from.state[:]...)}, {Name: name, Data: floatbits.View(s.values)},
 	}
 }
 
-// readStepSum is the reverse of sections, and may share their memory too.
+// readStepSum is the reverse of sections. The values may point into the sections' data.
 func readStepSum(sections []checkpoint.Section, name string) (s stepSum, err error) {
 	from, err1 := checkpoint.Find(sections, fromSection)
 	b, err2 := checkpoint.Find(sections, name)
@@ -92,8 +92,9 @@ func sumSections(open ledger.OpenPlan, noised []int32) []checkpoint.Section {
 	return append(ids, stepSum{origin{open.Plan.Step, open.Plan.State}, noised}.sections(noisedSection)...)
 }
 
-// publishSum makes a noised sum durable on a majority of replicas. A replica counts only if the sum does not lead it to
-// another state than the one that to returns.
+// publishSum makes a noised sum durable on a majority of replicas. The function to, unless nil, returns the hash of
+// the state to which the sum leads the leader. A replica that reports another state does not count toward the
+// majority.
 func (f *phaseFiles) publishSum(ctx context.Context, term uint64, charge ledger.ChargeID, sections []checkpoint.Section, to func() []byte) (ledger.Hash, error) {
 	ref, err := f.replicas.Publish(ctx, term, f.sumsPath, charge.String(), sections, to)
 	return ref.Hash, err
@@ -154,8 +155,8 @@ func (f *phaseFiles) get(ctx context.Context, store *checkpoint.Store, path stri
 	return store.Get(ref)
 }
 
-// findSum looks for a whole noised sum of a charge whose Commit is not in the
-// ledger, here and then on the other replicas. A damaged one is as good as none.
+// findSum looks for the noised sum of a charge whose Commit is not in the ledger, here and on the other replicas. A
+// damaged file counts as missing. If there is no such sum, all results are nil.
 func (f *phaseFiles) findSum(ctx context.Context, term uint64, planID ledger.PlanID, charge ledger.ChargeID) (sections []checkpoint.Section, values []int32, err error) {
 	refs, err := f.sums.List()
 	if err != nil {

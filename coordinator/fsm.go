@@ -13,9 +13,10 @@ import (
 	"github.com/dploda/dploda/internal/replica/peer"
 )
 
-// fsm is raft's state machine: the ledger and the cluster's jobs. Apply's result reaches only the proposer's own
-// future. So when a charge is replayed, its receipt goes nowhere and never becomes live, since nobody in this process
-// claims it.
+// fsm is raft's state machine: the ledger and the cluster's jobs. Apply's result reaches only the future of the
+// process that proposed the entry. A charge that is replayed from the log therefore pays for no second noise:
+// nobody receives its answer, and it has no live receipt, since this process has not claimed it
+// (ledger.Machine.Claim).
 type fsm struct {
 	mu      sync.Mutex
 	machine ledger.Machine
@@ -36,7 +37,7 @@ func (f *fsm) Apply(l *raft.Log) any {
 	return f.machine.Apply(l.Data)
 }
 
-// wake tells all that watch. The caller holds mu.
+// wake wakes every caller of watch. The caller holds mu.
 func (f *fsm) wake() {
 	close(f.changed)
 	f.changed = make(chan struct{})

@@ -22,9 +22,10 @@ func (c *Coordinator) connect() (err error) {
 	return err
 }
 
-// round binds a position's masks to the agreement and to all that the site has learnt so far. If two sites were told
-// different totals, their masks therefore do not cancel. The state of a parallel phase is left out: it includes the
-// site's own classifier, whose bits depend on the site's device, and no total changes what such a phase computes next.
+// round returns the values from which the masks of a position (a phase and a step) are derived. They cover the
+// sites' agreement and the model states so far, so that the masks of two sites that were told different totals do
+// not cancel. The state of a parallel phase is left out: it includes the site's own classifier, whose bits depend
+// on the site's device, and no total changes what such a phase computes next.
 func round(run ledger.RunView, at sites.Position, state ledger.Hash) sites.Round {
 	b := append([]byte("dploda round 1\n"), run.Admit.Roster.Agreement[:]...)
 	if int(at.Phase) < len(run.Phases) && run.Phases[at.Phase].Mechanism.Parallel {
@@ -44,8 +45,9 @@ func position(phase, commits int) sites.Position {
 	return sites.Position{Phase: uint8(phase), Step: uint32(commits) + 1}
 }
 
-// meet waits for the other sites before a leader's first Plan. Nothing of a phase is charged until all remaining sites
-// have reached it in the same state, and none of them has seen a share of this site that this site's ledger lacks.
+// meet waits for the other sites before a leader's first Plan. Nothing of a phase is charged until all remaining
+// sites have reached it in the same state. Nor may any of them have seen a masked sum of this site that this site's
+// ledger lacks, which would show that the ledger was rolled back.
 func (s *privatePhase) meet() (ended bool, _ error) {
 	if err := s.store.RequireLogVersion(); err != nil {
 		return false, s.deposedOr(err)
@@ -80,7 +82,8 @@ func (s *privatePhase) meet() (ended bool, _ error) {
 // need this site only if the relay restarts, and in that case they may have left already.
 const lingering = 15 * time.Minute
 
-// part waits for the other sites before the last joint phase is complete, and so before the keys are destroyed.
+// part takes leave of the other sites. In the last joint phase, it waits until they confirm that they have the last
+// total. That must happen before the phase is complete, because the run's keys may be destroyed then.
 func (s *privatePhase) part() error {
 	if phases := s.view().Phases; s.index+1 < len(phases) && phases[s.index+1].Mechanism.Joint() {
 		return nil
@@ -106,7 +109,8 @@ func (s *privatePhase) part() error {
 	return nil
 }
 
-// barrier carries out the round before a phase. Its vectors are empty, and so cost nothing.
+// barrier waits until all sites have reached a phase, by a round of the protocol with empty vectors. Such a round
+// holds no private data, and so needs no charge.
 func (s *privatePhase) barrier(ctx context.Context, phase int) error {
 	q := s.request(round(s.view(), sites.Position{Phase: uint8(phase)}, ledger.Hash{}))
 	q.Masked = s.c.sites.Mask(q.Round, nil)
@@ -141,7 +145,7 @@ func (s *privatePhase) exchange(e core.Exchange) ([]core.Event, error) {
 	switch share, err := s.storedShare(open.Charge); {
 	case errors.As(err, new(absent)):
 		return nil, err
-	case err == nil: // else the relay may have it
+	case err == nil: // without the file, the relay may still have the masked sum
 		q.Masked = s.c.sites.Bind(q.Round, share)
 	}
 	var total []int32
@@ -176,7 +180,7 @@ func (s *privatePhase) conclude(open ledger.OpenPlan, total []int32, err error) 
 	return s.publish(open, total)
 }
 
-// request returns what the site brings to any round.
+// request returns the fields that this site's requests have in every round.
 func (s *privatePhase) request(r sites.Round) sites.Request {
 	view := s.view()
 	q := sites.Request{Round: r, Standing: standing(view, s.index), Earlier: s.earlier, Waiting: s.aboutSites}
@@ -188,7 +192,7 @@ func (s *privatePhase) request(r sites.Round) sites.Request {
 	return q
 }
 
-// stepRequest returns what the site brings to the rounds of the open Plan.
+// stepRequest returns this site's request for the rounds of the open Plan.
 func (s *privatePhase) stepRequest(open ledger.OpenPlan) sites.Request {
 	q := s.request(round(s.view(), position(s.index, int(open.Plan.Step)), open.Plan.State))
 	q.Dim = s.Dim

@@ -16,7 +16,8 @@ import (
 // A replica that has stored that entry refuses peers that cannot read it, before they could receive or vote on any
 // later entry.
 
-// versionedLog tells the peers of a Requirement before it stores one.
+// versionedLog passes a Requirement to the peer layer before it stores one, so that older replicas are refused from
+// then on.
 type versionedLog struct {
 	logStore
 	peers *peer.RaftLayer

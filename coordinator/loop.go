@@ -187,7 +187,7 @@ func (l *phaseLoop) reportStep() {
 	}
 }
 
-// tell fills in the fields of Progress that all phases share, and passes it to observe.
+// tell fills in the fields of Progress that are common to all phases, and passes it to observe.
 func (l *phaseLoop) tell(p Progress) {
 	p.Phase, p.Step, p.Idle = l.Name, l.Applied, l.Idle
 	if l.Fleet != nil {

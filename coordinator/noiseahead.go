@@ -8,8 +8,8 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 )
 
-// noiseAhead draws a step's noise before its Plan, while the step before waits for the disks. Noise depends on nothing in
-// a Plan, and a Source serves once whenever it was made.
+// noiseAhead draws a step's noise before the step has a Plan, while the previous step waits for the disks. That is
+// safe because the noise depends on nothing in a Plan, and a Source can be used only once, whenever it was made.
 type noiseAhead struct {
 	source    *noise.Source // nil if none is being drawn
 	mechanism plan.Mechanism

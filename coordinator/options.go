@@ -20,7 +20,8 @@ import (
 	"github.com/dploda/dploda/internal/network/sites"
 )
 
-// RunIdentity is what the ledger records when it admits a run. It refuses to continue the run if any of that changes.
+// RunIdentity is what the ledger records when it admits a run. The coordinator refuses to continue the run if any
+// of that changes.
 type RunIdentity struct {
 	ID     ledger.RunID
 	Domain string      // registered data domain that is charged; "" if Public
@@ -53,8 +54,8 @@ type Options struct {
 	// sums. One process at a time uses it.
 	StateDir string
 	Run      RunIdentity
-	// Resume says that the run folder knows the run as admitted. If the ledger
-	// does not, Open refuses: what was spent is not known.
+	// Resume says that the run folder records the run as admitted. Open then refuses a ledger that lacks the run,
+	// since it could not tell what the run has spent.
 	Resume bool
 	// Keep, if set, stores the run's identity durably. It is called once the domain is known to allow the run, and
 	// before any entry of the run is in the ledger.

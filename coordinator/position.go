@@ -18,8 +18,8 @@ func CheckpointFolder(stateDir string, run ledger.RunID, phase string) string {
 	return filepath.Join(runFolder(stateDir, run), phase, "checkpoints")
 }
 
-// NewSecret gives a run that was restored a secret of its own, before anything
-// is planned with it.
+// NewSecret gives a restored run a new secret, so that its samples are independent of those drawn in the lost part
+// of the ledger. Call it before the run's next Plan.
 func NewSecret(stateDir string, run ledger.RunID) error {
 	key, _ := randomKey() // never fails
 	defer clear(key)
@@ -90,7 +90,7 @@ func (c Checkpoint) sections(exported []byte) ([]checkpoint.Section, error) {
 	}, c.Tensors...), err
 }
 
-// PutCheckpoint stores c durably in a store of a cluster that does not run.
+// PutCheckpoint writes c durably to a store, without replicating it. The store's coordinator must not be running.
 func PutCheckpoint(store *checkpoint.Store, c Checkpoint) error {
 	sections, err := EncodeCheckpoint(c)
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 )
 
-// privatePhase is a phase on private images, from where the ledger has it to its end. It
-// holds what neither the core nor the loop may see: exact sums, noise and receipts.
+// privatePhase takes a phase on private images from the step that the ledger has reached to its end. It holds what
+// neither the core nor the loop may see: exact sums, noise and receipts.
 type privatePhase struct {
 	phaseLoop
 	c         *Coordinator
@@ -31,7 +31,8 @@ type privatePhase struct {
 	known   bool            // State and Applied describe what the learner holds
 	ahead   ledger.ChargeID // the charge of the last sum applied, until its Commit shows in the ledger
 	mark    core.Mark       // of the checkpoint that the learner was rebuilt from
-	// truncated says that the learner of a closed run stays before the ledger's state, since a sum is lost.
+	// truncated says that the learner of a closed run has fewer steps than the ledger has commits, because a noised
+	// sum is lost.
 	truncated bool
 
 	inStep      bool      // a follower could apply the last sum that was pushed to it
@@ -46,7 +47,7 @@ type privatePhase struct {
 	receipt    ledger.ChargeReceipt
 	source     *noise.Source // of the open Plan
 	noise      noiseAhead
-	masked     ledger.ChargeID // of the last share that was made in this term
+	masked     ledger.ChargeID // the charge of the last masked sum that was made in this term
 	stop       context.Context // ends a wait for other sites
 }
 

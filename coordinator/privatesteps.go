@@ -55,8 +55,8 @@ func (s *privatePhase) Do(effect core.Effect) ([]core.Event, error) {
 	return nil, fmt.Errorf("a private phase has no %T", effect)
 }
 
-// reserve preallocates the file for the sum that a charge will pay for. In a joint phase that is the site's own share:
-// a lost total can be fetched again, but a lost share cannot.
+// reserve preallocates the file for the sum that a charge will pay for. In a joint phase that is the site's own
+// masked sum: a lost total can be fetched again, but a lost masked sum cannot.
 func (s *privatePhase) reserve() error {
 	if s.drawn.Joint() {
 		return s.shares.reserveSum(s.Dim + sites.MACWords)
@@ -189,7 +189,7 @@ func (s *privatePhase) addNoise(e core.AddNoise) ([]core.Event, error) {
 		return nil, err
 	}
 	if next := e.Plan.Plan.Step + 1; next < uint64(s.mechanism.Steps) {
-		s.noise.begin(s.c.secrets, s.drawn, next, runtime.GOMAXPROCS(0)-1) // one core takes this step in
+		s.noise.begin(s.c.secrets, s.drawn, next, runtime.GOMAXPROCS(0)-1) // one core is left to apply this step
 	}
 	s.mechanism.Rescale(noised.Values(), e.Plan.Without.Len())
 	return s.publish(e.Plan, noised.Values())

@@ -44,9 +44,9 @@ type PublicOptions struct {
 	CheckpointEvery int          // steps that may follow a checkpoint; default 50
 }
 
-// Public carries out a phase on images that are declared public. It shares the loop of the private phases: the same
-// core decides, the same fleet computes, and every replica applies every sum and reports the new state. But nothing is
-// sampled, noised or charged, and a step's sum is stored as it is.
+// Public carries out a phase on images that are declared public. It uses the loop of the private phases: the same
+// core decides, the same fleet computes, and every replica applies every sum and reports the new state. But nothing
+// is sampled, noised or charged, and a step's sum is stored as it is.
 //
 // A step is a function of the state that it begins from. A new leader may compute it again and gets the same bits, so
 // the log records only checkpoints, not steps. Its methods are for one goroutine.
@@ -126,7 +126,7 @@ func (p *publicPhase) takeOver(ctx context.Context) (err error) {
 	if _, err := p.declared(); err != nil {
 		return err
 	}
-	// It may read all images, however many there are.
+	// This check may read all images, which can take any time, so the watchdog is suspended.
 	if err := p.Heartbeat.Suspend(func() error { return p.o.Store.refusePrivate(ctx, p.o.Tags) }); err != nil {
 		return p.deposedOr(err)
 	}
@@ -139,7 +139,7 @@ func (p *publicPhase) takeOver(ctx context.Context) (err error) {
 	switch {
 	case p.Applied >= p.until:
 		return nil
-	case p.Applied == nowhere: // cannot be: a checkpoint is named before the first sum goes out
+	case p.Applied == nowhere: // unreachable: a checkpoint is named before the first sum goes out
 		return errors.New("this replica has come to another state than the others, and no checkpoint is named")
 	}
 	if p.Fleet, err = p.o.Fleet(p.term); err != nil {
@@ -171,7 +171,7 @@ func (p *publicPhase) Do(effect core.Effect) ([]core.Event, error) {
 	return p.Steps.Do(effect)
 }
 
-// publish takes the step's sum in, here and on a majority of the replicas.
+// publish applies the step's sum here, and makes it durable on a majority of the replicas.
 func (p *publicPhase) publish(open ledger.OpenPlan) ([]core.Event, error) {
 	s := publicSum{from: origin{open.Plan.Step, p.State}, values: p.Sum}
 	return p.replicate(open.Charge, func() error { return p.learn(s.from.step, s.values) }, func(want func() []byte) (ledger.Hash, error) {

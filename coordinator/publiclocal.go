@@ -21,7 +21,7 @@ type LocalOptions struct {
 	// Parameters and Apply are a Learner's. Apply saves what shall outlive the process.
 	Parameters func() []byte
 	Apply      func(step uint64, sum []int32) error
-	// Lost is told of each worker that is gone; the others take over its share.
+	// Lost is told of each worker that is gone; the others take over its work.
 	Lost func(fleet.Lost)
 }
 

@@ -124,9 +124,9 @@ func (l *raftLedger) barrier() error {
 	return err
 }
 
-// ready makes sure that the head on which the next entry is built is current. It runs a barrier once in each term, and
-// after a proposal whose outcome is unknown. An entry that is built on an older head is refused, and stays in raft's
-// log for ever.
+// ready makes sure that the head on which the next entry is built is current. It runs a barrier once in each term,
+// and after a proposal whose outcome is unknown. An entry built on an older head would do no harm, since the ledger
+// refuses it, but it would be left in raft's log.
 func (l *raftLedger) ready() error {
 	term, leading := l.leads()
 	switch {
@@ -187,9 +187,9 @@ func (l *raftLedger) deposedOr(err error) error {
 	return fmt.Errorf("%w: %w", ErrDeposed, err)
 }
 
-// propose proposes the entry that make builds on the ledger's head, and returns the state machine's answer. ErrDeposed
-// means that the entry is certainly not in the ledger. After any other error that is unknown, and the next proposal
-// begins with a barrier.
+// propose proposes the entry that make builds on the ledger's head, and returns the state machine's answer.
+// ErrDeposed means that the entry is certainly not in the ledger. After any other error the entry may or may not be
+// in it, and the next proposal begins with a barrier.
 func (l *raftLedger) propose(make func(prev ledger.Hash) ledger.Entry) (ledger.Answer, error) {
 	l.proposing.Lock()
 	defer l.proposing.Unlock()

@@ -17,7 +17,7 @@ import (
 type commit struct {
 	ledger.Commit
 	Step    uint64
-	Charges int // of the phase, by then
+	Charges int // how many charges the phase had at this Commit
 }
 
 // commitIndex finds a phase's commits in a ledger that grows, and reads each entry once.
@@ -209,9 +209,10 @@ func (s *privatePhase) checkpointRefs(named []checkpoint.Ref) ([]checkpoint.Ref,
 	return refs, err
 }
 
-// keepInterval keeps the checkpoint interval at most as long as a stored checkpoint promised (Position.Every). A
-// restore from that checkpoint counts on no more charges after it. That also binds later phases, whose own checkpoints
-// may be damaged.
+// keepInterval limits the checkpoint interval to the one that a stored checkpoint promised (Position.Every),
+// because a restore from that checkpoint assumes that no more charges followed it. For example, if a run with an
+// interval of 20 is resumed with 100, it keeps 20; otherwise a restore could count 20 lost charges where 100 were
+// made. The limit also binds later phases, whose own checkpoints may be damaged.
 func (c *Coordinator) keepInterval(promised int) {
 	if promised < c.checkpointEvery {
 		c.log.Warn("the run keeps the shorter checkpoint interval that it had: a restore counts on it", "checkpoint_every", promised, "configured", c.opt.CheckpointEvery)
@@ -287,8 +288,9 @@ func (s *privatePhase) replaySums(ctx context.Context, commits []commit, from in
 	return err
 }
 
-// mayTruncate reports whether the learner may stay at a step whose sum is lost. No step follows a closed run's, so
-// nothing needs the ledger's last state.
+// mayTruncate reports whether the learner may stop at a step whose sum is lost. That is allowed only in a closed
+// run, which takes no further step and so does not need the ledger's last state, and only if there is no other
+// replica that might have the sum.
 func (s *privatePhase) mayTruncate(step uint64) bool {
 	return !s.known && s.view().Closed && !s.store.others() && closingHelps(s.view(), s.index, step)
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/dploda/dploda/checkpoint"
 )
 
-// Replicas shares with the other replicas what is too large or too secret for the raft log: noised sums, checkpoints, a
-// run's files and key, and the images' tags. Paths are relative to the state folder, with slashes.
+// Replicas copies between the replicas what is too large or too secret for the raft log: noised sums, checkpoints,
+// a run's files and key, and the images' tags. Paths are relative to the state folder, with slashes.
 //
 // A publisher names the term in which it leads. A replica accepts nothing from a term below the highest that it has
 // seen. So once a new leader has asked a replica, nothing that a deposed leader still sends can change the answer.

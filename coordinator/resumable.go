@@ -81,7 +81,8 @@ func errLostSum(files *phaseFiles, run ledger.RunView, phase int, step uint64, c
 	return fmt.Errorf("step %d of phase %q cannot be applied again, and no later checkpoint is whole: %w. %s", step, p.Mechanism.Phase, cause, remedy)
 }
 
-// closingHelps reports whether a closed run has a model without the steps of a phase from the given one on.
+// closingHelps reports whether closing the run would still give a model, if a phase's steps from the given one on
+// are lost. The phase must be unfinished, and some step must come before the lost one.
 func closingHelps(run ledger.RunView, phase int, step uint64) bool {
 	p := run.Phases[phase]
 	return !p.Complete && p.Commits < p.Mechanism.Steps && (step > 0 || phase > 0)

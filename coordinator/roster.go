@@ -103,9 +103,11 @@ func (s *privatePhase) countRolledBack(cause *sites.RolledBackError) error {
 	return fmt.Errorf("%w. The ledger now counts %d lost charges: %s", cause, counted, aloneRemedy)
 }
 
-// lostCharges bounds the charges of a phase that have released something but are missing from the ledger, given that
-// some site has got as far as reached. It counts one for each step up to there, and one for each site that was left
-// out.
+// lostCharges bounds the charges of a phase that have released something but are missing from the ledger, given
+// that some site has got as far as reached. It counts one for each step up to there, and one for each site that was
+// left out, since each change of the roster may have repeated a step. For example, a ledger with 10 commits lacks
+// at most 5 charges if another site is at step 14 and has left one site out. The result never exceeds the charges
+// that the phase has left.
 func lostCharges(run ledger.RunView, phase int, reached sites.Standing) int {
 	p := run.Phases[phase]
 	left := p.Mechanism.Charges() - p.Charges

@@ -12,10 +12,10 @@ import (
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
-// SweepRuns removes this replica's checkpoints and noised sums of runs that are over. A run's files stay until a later
-// run, whose own files are kept, has a checkpoint here with a copy of the ledger that includes the first run's end, and
-// so all its charges. So the newest checkpoint on this disk always stays, and records what was spent. Only one
-// goroutine may call SweepRuns.
+// SweepRuns removes this replica's checkpoints and noised sums of runs that are over. A checkpoint holds a copy of
+// the ledger, which is the record of what was spent if the ledger is lost. So the files of a run A go only once a
+// later run B, whose own files are kept, has a checkpoint here whose ledger includes the end of A. The newest
+// checkpoint on this disk therefore always stays. Only one goroutine may call SweepRuns.
 func (s *Store) SweepRuns() error {
 	runs := s.View().Runs
 	known := s.Jobs() // read after the runs, so a job that is not in it was forgotten

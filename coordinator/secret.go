@@ -88,7 +88,7 @@ func writeKey(stateDir string, run ledger.RunID, key []byte) (*secrets, error) {
 	s := &secrets{run: run, key: [32]byte(key)}
 	path := keyPath(stateDir, run)
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err // no Plan has used a key that is there already
+		return nil, err // removing an old key is safe, since no Plan has used it
 	}
 	sum := keyChecksum(s.key[:])
 	stored := slices.Concat(s.key[:], sum[:])

@@ -11,13 +11,13 @@ import (
 	"github.com/dploda/dploda/dp/noise"
 )
 
-// openShares returns the files of a joint phase's masked shares, which are stored like noised sums.
+// openShares returns the files of a joint phase's masked sums, which are stored like noised sums.
 func openShares(replicas Replicas, run ledger.RunID, phase string) (*phaseFiles, error) {
 	return openFiles(replicas, path.Join("runs", run.String(), phase, "shares"))
 }
 
-// addShare is addNoise in a joint phase. The masked share is durable on a majority of the
-// replicas before its Send, and leaves the site only after its Bind.
+// addShare is addNoise in a joint phase. The masked sum is durable on a majority of the replicas before its Send,
+// and leaves the site only after its Bind.
 func (s *privatePhase) addShare(open ledger.OpenPlan) ([]core.Event, error) {
 	r := round(s.view(), position(s.index, int(open.Plan.Step)), open.Plan.State)
 	masked, err := noise.AddShare(*s.sum, s.receipt, s.source, func(share []int32) []int32 { return s.c.sites.Mask(r, share) })
@@ -36,8 +36,8 @@ func (s *privatePhase) publishShare(open ledger.OpenPlan, sections []checkpoint.
 	return []core.Event{core.Masked{Charge: open.Charge, Blob: blob}}, s.Arrow("share durable")
 }
 
-// recoverShare looks for the masked share of a charge that has no Send yet, and publishes it again. It returns no event
-// if no replica has the share.
+// recoverShare looks for the masked sum of a charge that has no Send yet, and publishes it again. It returns no
+// event if no replica has it.
 func (s *privatePhase) recoverShare(open ledger.OpenPlan) ([]core.Event, error) {
 	sections, _, err := s.shares.findSum(s.Tenure, s.term, open.ID, open.Charge)
 	if sections == nil {
@@ -46,7 +46,7 @@ func (s *privatePhase) recoverShare(open ledger.OpenPlan) ([]core.Event, error) 
 	return s.publishShare(open, sections) // it may be on too few replicas
 }
 
-// storedShare reads the masked share that a charge's Send names.
+// storedShare reads the masked sum that a charge's Send names.
 func (s *privatePhase) storedShare(charge ledger.ChargeID) ([]int32, error) {
 	for _, raw := range slices.Backward(s.c.ledger.fsm.events()) {
 		e, _ := ledger.Decode(raw) // the machine accepted it
@@ -57,7 +57,7 @@ func (s *privatePhase) storedShare(charge ledger.ChargeID) ([]int32, error) {
 	return nil, errors.New("the ledger has no Send of this charge")
 }
 
-// retainShares removes all masked shares but the open Plan's.
+// retainShares removes all masked sums but the open Plan's.
 func (s *privatePhase) retainShares(open *ledger.OpenPlan) error {
 	return s.shares.sums.Keep(func(r checkpoint.Ref) bool { return open != nil && r.Label == open.Charge.String() })
 }

@@ -12,9 +12,9 @@ import (
 // A hasher gives a learner's state the hash that the ledger records. A phase keeps the hasher that it began with.
 type hasher func() hash.Hash
 
-// checksum is XXH3's 128 bits, which are as fast as memory is read. Every replica hashes the whole state in every step, to
-// find a replica or a checkpoint that went astray. Replicas trust each other, and files have their SHA-256 in their
-// names, so nothing here has to resist a forger.
+// checksum is the 128-bit XXH3 hash, which runs as fast as memory can be read. Speed matters because every replica
+// hashes the whole state in every step, to detect a replica or a checkpoint that has diverged. Replicas trust each
+// other, and files have their SHA-256 in their names, so this hash need not resist a forger.
 func checksum() hash.Hash { return xxh3.New128() }
 
 // newHasher chooses the hasher of a phase that has not begun. The sites of a joint run do not trust each other, and

@@ -75,7 +75,7 @@ func (p *placement) findVersion(ctx context.Context, view ledger.View, c *Coordi
 		p.attach = &ledger.Attach{Domain: p.admit.Domain, Version: p.admit.Version}
 		return nil
 	}
-	attached, err := store.Read(p.admit.Version) // by a process that ended before its Admit
+	attached, err := store.Read(p.admit.Version) // a process attached the version, and ended before its Admit
 	if err == nil && hasOthers(p.record.Tags, attached) {
 		return errOtherImages(p.admit.Run)
 	}
@@ -111,7 +111,7 @@ func (c *Coordinator) candidate(a ledger.Admit, store *tags.Store, likenesses bo
 	return run, err
 }
 
-// refusalOf returns why a run may not read its units, with the owner's way on; nil if it may.
+// refusalOf returns why a run may not read its units, with advice for the owner, or nil if it may.
 func refusalOf(v persons.Verdict, run persons.Run, store *tags.Store) error {
 	if r := v.Refusal; r != nil {
 		var err error = r

@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/persons"
 )
 
-// ErrWithdrawnSince ends a run that has opened its images before somebody withdrew.
+// ErrWithdrawnSince ends a run from which somebody has withdrawn after it opened its images.
 var ErrWithdrawnSince = errors.New("a person has withdrawn since the images were opened: start the run again, which leaves that person out")
 
 // Withdraw records that no step may read a person any more. The same withdrawal again changes nothing.
@@ -38,8 +38,8 @@ func (s *Store) Withdraw(ctx context.Context, w tags.Withdrawal) error {
 	return checkpoint.WriteFile(path, content)
 }
 
-// Withdrawals counts those that a cluster's log names. It is 0 on one machine, where none is recorded while a run has the
-// ledger.
+// Withdrawals counts the withdrawals that a cluster's log names. It is 0 without a cluster, where no withdrawal can
+// be recorded while a run holds the ledger.
 func (s *Store) Withdrawals() int {
 	if s.ledger.single {
 		return 0
@@ -53,7 +53,7 @@ func (s *Store) Withdrawals() int {
 	return n
 }
 
-// fetchWithdrawals fetches those that this replica lacks.
+// fetchWithdrawals fetches the withdrawals' files that this replica lacks.
 func (s *Store) fetchWithdrawals(ctx context.Context) error {
 	for _, a := range s.Jobs().Agreed {
 		if !tags.IsWithdrawal(a.Path) {
@@ -85,8 +85,9 @@ func (c *Coordinator) refuseWithdrawn(ctx context.Context, admitted ledger.Admit
 	return refusalOf(verdict, run, store)
 }
 
-// refuseStale refuses a charge on a cluster once somebody has withdrawn whom the run was not checked against. So no
-// leader releases a step on images that it opened before, however late it learns of the withdrawal.
+// refuseStale refuses a charge if the cluster's log has a withdrawal that the run has not been checked against. The
+// images in memory may still include that person, so no step on them may be released, however late this leader
+// learns of the withdrawal.
 func (c *Coordinator) refuseStale() error {
 	if !c.opt.Run.Public && c.store.Withdrawals() != c.withdrawals {
 		return ErrWithdrawnSince

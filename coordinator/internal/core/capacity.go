@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// device models how long a worker takes for a share. A worker computes whole micro-batches, so a slow one may take
-// longer for one example than the others take for all.
+// device models how long a worker takes for its shard of a sample. A worker computes whole micro-batches of lanes
+// examples, so a slow one may take longer for one example than the others take for all.
 type device struct {
 	speed float64 // examples a second
 	lanes int

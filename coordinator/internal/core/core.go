@@ -45,7 +45,7 @@ type Core struct {
 	waiting  int // the ready workers at the last Wait effect; -1 if not waiting
 
 	generation uint64
-	members    map[string][]uint32 // shares of the running generation, nil if none runs
+	members    map[string][]uint32 // each worker's shard in the running generation; nil if none runs
 	sample     *Sampled            // of the open Plan
 	limits     []limit             // of the open Plan; nil before its first generation, or where there is one kind
 	attempts   uint32              // how many generations the open Plan has had
@@ -159,9 +159,9 @@ func (c *Core) see(e Ledger) {
 	}
 }
 
-// join records a worker. It aborts the running generation if the worker got a share of it with another device type.
-// Within a type, shares are cut by speed, so the rest of the sample would otherwise decide which type computes an
-// example.
+// join records a worker. If the worker has a shard of the running generation and has come back with another device
+// type, the generation is aborted. Within a type, shards are cut by speed, so the rest of the sample would
+// otherwise decide which type computes an example.
 func (c *Core) join(e Joined) []Effect {
 	_, member := c.members[e.Worker]
 	other := c.byKind() && c.kinds[e.Worker] != e.Kind
@@ -373,8 +373,9 @@ func (c *Core) abandon() []Effect {
 }
 
 // charged decides once the open Plan's noise is paid for. The noise is added once, by the holder of the receipt. A
-// leader with neither the receipt nor the noised sum begins a new Plan. In a joint run, a share that may have been sent
-// is exchanged until there is a total or the roster shrinks.
+// leader with neither the receipt nor the noised sum begins a new Plan, because noising the same sample twice would
+// cost more privacy than two independent steps. In a joint run, a masked sum that may have been sent is never
+// replaced: it is sent again until there is a total or the roster shrinks.
 func (c *Core) charged(open *ledger.OpenPlan) []Effect {
 	switch {
 	case c.durable != nil && c.durable.Charge == open.Charge:

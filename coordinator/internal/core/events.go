@@ -7,9 +7,9 @@
 //  3. feeds the ledger's own view, never a guess, after every proposal;
 //  4. keeps vectors, keys and receipts itself: the core handles ids and counts.
 //
-// What is durable and what was spent the core reads from the ledger alone. It
-// remembers only what a crash may lose: who is there, which generation runs,
-// whether its sum has come.
+// The core learns what is durable and what was spent from the ledger alone. It remembers only what a crash may
+// safely lose: which workers are there, which generation runs, and whether its sum has come. A generation is one
+// try at computing a Plan's sum, and a shard is one worker's part of the sample in it.
 package core
 
 import "github.com/dploda/dploda/dp/ledger"
@@ -42,8 +42,8 @@ type Joined struct {
 // Lost says that a worker is gone.
 type Lost struct{ Worker, Cause string }
 
-// Failed says that a worker is alive but could not compute its share, or that
-// the generation failed by no one worker's fault.
+// Failed says that a worker is alive but could not compute its shard, or that the generation failed by no one
+// worker's fault.
 type Failed struct {
 	Worker     string // empty for none in particular
 	Generation uint64
@@ -73,23 +73,24 @@ type Durable struct {
 	Blob, NewState ledger.Hash
 }
 
-// Masked answers AddNoise and FindNoised in a joint phase, instead of Durable: the masked share of a charge is durable
-// under Blob.
+// Masked answers AddNoise and FindNoised in a joint phase, instead of Durable: the site's masked sum for a charge
+// is durable under Blob.
 type Masked struct {
 	Charge ledger.ChargeID
 	Blob   ledger.Hash
 }
 
-// Agreed answers Exchange for a Plan that has no Bind yet. Attempt identifies the shares that the sites have.
+// Agreed answers Exchange for a Plan that has no Bind yet. Attempt is the hash of all sites' tickets (the ids of
+// their charges), and so identifies the masked sums that will be added.
 type Agreed struct {
 	Charge  ledger.ChargeID
 	Attempt ledger.Hash
 }
 
-// Missing answers FindNoised: no whole noised sum, or masked share, of this charge exists.
+// Missing answers FindNoised: no intact noised or masked sum of this charge exists.
 type Missing struct{ Charge ledger.ChargeID }
 
-// Ended says that a joint phase has no further total, because another site sends no more shares.
+// Ended says that a joint phase has no further total, because another site sends no more masked sums.
 type Ended struct{}
 
 // Benchmarked answers Benchmark.
@@ -140,7 +141,7 @@ type ProposePlan struct {
 // ProposeCharge asks for the Charge of an open Plan, with a fresh id.
 type ProposeCharge struct{ Plan ledger.PlanID }
 
-// ProposeSend asks for the Send of a charged Plan. Its masked share is durable.
+// ProposeSend asks for the Send of a charged Plan, whose masked sum is durable.
 type ProposeSend struct {
 	Plan   ledger.PlanID
 	Charge ledger.ChargeID
@@ -164,14 +165,14 @@ type ProposeCommit struct {
 // ProposeComplete closes a phase.
 type ProposeComplete struct{ Phase string }
 
-// Resync asks for the ledger's view after everything proposed so far is either
-// in it or never will be. Answer: Ledger.
+// Resync asks for the ledger's view, once every earlier proposal has either entered the ledger or is lost for good.
+// Answer: Ledger.
 type Resync struct{}
 
 // DrawSample asks for the sample of an open Plan. Answer: Sampled.
 type DrawSample struct{ Plan ledger.OpenPlan }
 
-// StartGeneration gives each worker its share of the open Plan's sample.
+// StartGeneration gives each worker its shard of the open Plan's sample.
 type StartGeneration struct {
 	Generation uint64
 	Attempt    uint32 // how often this Plan was started before
@@ -197,9 +198,9 @@ type AddNoise struct {
 // stale Plan the sum may be at another site. Answer: Durable, Missing, or Done after Stop.
 type FindNoised struct{ Plan ledger.OpenPlan }
 
-// Exchange sends the masked share of a Plan that has its Send, waits for the total of all sites, computes the new state
-// and makes the total durable. If the Plan has no Bind yet, it only waits for the other sites' tickets. Answer: Agreed,
-// Durable, Ended, or Done after Stop.
+// Exchange sends the masked sum of a Plan that has its Send, waits for the total of all sites, computes the new
+// state and makes the total durable. If the Plan has no Bind yet, it only waits for the other sites' tickets.
+// Answer: Agreed, Durable, Ended, or Done after Stop.
 type Exchange struct{ Plan ledger.OpenPlan }
 
 // Release broadcasts the state after the given number of Commits, the last of which the ledger has accepted, unless

@@ -12,17 +12,19 @@ import (
 // is in the sample. If the sample were cut by the workers' speeds, as it is within one type, one more example would
 // move others across the cut, and the sum would change by far more than one contribution.
 //
-// So every example has a random coin of its own, and each type gets the coins between two limits. The limits depend
-// only on the config or on benchmarks, and on which workers are there.
+// So every example has a random coin of its own, and each type gets the coins between two limits. For example, with
+// a limit of 0.25 between a CPU and a GPU, the CPU computes the examples whose coins lie in the lowest quarter,
+// whoever else is sampled. The limits depend only on the config or on benchmarks, and on which workers are there.
 
-// A limit gives a device type the examples whose coins lie between the previous limit and below.
+// A limit gives a device type the examples whose coins are less than its field below, and not less than that of the
+// previous limit.
 type limit struct {
 	kind  string
 	below float64 // as a fraction of 2⁶⁴; ignored in the last limit
 }
 
-// limitsOf gives each device type a share of the coins in proportion to the declared speeds of its workers. kinds maps
-// each worker to its type.
+// limitsOf gives each device type a fraction of the coins in proportion to the declared speeds of its workers.
+// kinds maps each worker to its type.
 func limitsOf(declared map[string]float64, kinds map[string]string) []limit {
 	capacity, total := map[string]float64{}, 0.0
 	for _, kind := range kinds {

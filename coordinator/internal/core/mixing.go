@@ -28,7 +28,7 @@ const (
 // benchmarks holds the results of the workers' benchmarks.
 type benchmarks struct {
 	speeds map[string]float64 // of the workers that were asked; 0 if one could not measure it
-	due    int                // the Plan before which all are asked again
+	due    int                // all workers are asked again once Core.plans reaches this
 
 	// A cache of the last call of fastestLimits, which takes milliseconds.
 	measured map[string][]device
@@ -57,7 +57,7 @@ func (c *Core) benchmark() []Effect {
 
 func (c *Core) benchmarked(e Benchmarked) {
 	c.busy = false
-	cost := e.Seconds // of the next benchmarks; this time a worker may have had its answer ready
+	cost := e.Seconds // estimates the next benchmarks' time; raised below, as an answer may have been cached
 	for name, speed := range e.Speeds {
 		if _, asked := c.benchmarks.speeds[name]; asked && speed > 0 {
 			c.benchmarks.speeds[name], cost = speed, max(cost, float64(c.lanes(c.kinds[name]))/speed)
@@ -115,8 +115,9 @@ func fastestLimits(measured map[string][]device, batch float64) (limits []limit,
 	return limits, seconds
 }
 
-// split gives each device type the examples that it computes in one common time, less a margin for the variance of its
-// share. The margin matters more to a type with few examples. split tries several margins.
+// split gives each device type the examples that it computes in one common time, less a margin, since the number of
+// examples that it gets is random. The margin matters more to a type with few examples. split tries several
+// margins.
 func split(kinds []string, measured map[string][]device, batch float64) (limits []limit, seconds float64) {
 	var devices [][]device
 	for _, kind := range kinds {

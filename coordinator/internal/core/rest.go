@@ -5,9 +5,9 @@ import (
 	"maps"
 )
 
-// A worker that is alive but cannot compute its share rests for some steps: its device may be broken, its disk gone, or
-// a neighbour out of reach. The others continue the run. The worker is tried again at growing intervals, since the
-// fault may pass.
+// A worker that is alive but cannot compute its shard rests for some steps: its device may be broken, its disk
+// gone, or a neighbour out of reach. The others continue the run. The worker is tried again at growing intervals,
+// since the fault may pass.
 
 // longestRest is the longest rest, in steps. The first rest lasts for the step in which the worker failed. Each further
 // failure without a success in between doubles it.

@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// share splits the sample into consecutive pieces, one for each worker, so that the last worker ends as early as
-// possible. A piece may be empty. Within one device type, who computes an example changes no bit of the sum.
+// share splits the sample into consecutive shards, one for each worker, so that the last worker ends as early as
+// possible. A shard may be empty. Within one device type, who computes an example changes no bit of the sum.
 func share(ids []uint32, speeds map[string]float64, lanes int) map[string][]uint32 {
 	if len(speeds) == 0 {
 		return nil
@@ -36,9 +36,9 @@ func usable(s float64) float64 {
 	return min(max(s, 1e-6), 1e9)
 }
 
-// checkPartition reports an error unless every id of the sample is in exactly
-// one share and the shares hold nothing else. Its errors name no id and no
-// number: both are private.
+// checkPartition reports an error unless every id of the sample is in exactly one shard, and the shards hold
+// nothing else. An example in two shards would contribute twice, and exceed the sensitivity. The errors name no id
+// and no number, since both are private.
 func checkPartition(ids []uint32, shares map[string][]uint32) error {
 	left := make(map[uint32]struct{}, len(ids))
 	for _, id := range ids {

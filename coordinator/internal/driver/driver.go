@@ -1,6 +1,5 @@
-// Package driver is the event loop that private phases and pre-training share: it feeds the core
-// with what the fleet says, and carries out the effects that concern workers. It writes to no
-// ledger and draws no noise.
+// Package driver is the event loop of both private phases and pre-training. It feeds the core with the fleet's
+// events, and carries out the effects that concern workers. It writes to no ledger and draws no noise.
 package driver
 
 import (
@@ -117,7 +116,7 @@ func (d *Driver) Drive(ctx context.Context) error {
 		case <-d.Tenure.Done():
 		case <-tick.C:
 		case p := <-d.Pushes:
-			p.Answer <- nil // from a new leader, of which this replica will learn in a moment
+			p.Answer <- nil // only another leader pushes, and this replica will soon learn that it is deposed
 		case <-stop:
 			stop = nil
 			d.feed(ctx, core.Stop{})
@@ -176,7 +175,8 @@ func (d *Driver) dispatch(ctx context.Context, effect core.Effect) ([]core.Event
 	return nil, nil
 }
 
-// benchmark begins when the workers have loaded the release, and so do nothing else.
+// benchmark times the workers. It first waits until they have loaded the newest parameters, so that they do nothing
+// else meanwhile.
 func (d *Driver) benchmark(ctx context.Context, e core.Benchmark) ([]core.Event, error) {
 	if err := d.awaitBroadcast(); err != nil {
 		return nil, err
@@ -199,7 +199,7 @@ func (d *Driver) Assign(e core.StartGeneration, a fleet.Assignment) ([]core.Even
 	d.Idle = false
 	ended, err := d.endBroadcast()
 	if ended || waited && err == nil {
-		defer d.Phase.Report("") // while the workers compute, since a report asks the accountant
+		defer d.Phase.Report("") // deferred, so that the report's slow accounting runs while the workers compute
 	}
 	if err != nil {
 		return nil, err
