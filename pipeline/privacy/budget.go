@@ -9,9 +9,9 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 )
 
-// Budget is the config's (ε, δ) in the ledger's exact integers, by the shortest
-// decimal digits of both. Digits of ε after the sixth decimal place are cut off:
-// the ledger's budget is never above the config's.
+// Budget converts the config's (ε, δ) to the ledger's exact integers, by the shortest decimal form of each: δ =
+// 1e-5 becomes exactly 1·10⁻⁵. Digits of ε after the sixth decimal place are cut off, so that the ledger's budget
+// is never above the config's.
 func Budget(epsilon, delta float64, testMode bool) (ledger.Budget, error) {
 	b := ledger.Budget{EpsilonMicro: ledger.Unlimited}
 	if !testMode {

@@ -10,7 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/format/terminal"
 )
 
-// Domain is what the ledger has of a data domain.
+// Domain describes a data domain as the ledger records it.
 type Domain struct {
 	Domain    string   `json:"domain"`
 	Public    bool     `json:"public"`  // made for one run on images declared public
@@ -19,23 +19,24 @@ type Domain struct {
 	Unit      string   `json:"unit"`
 	Adjacency string   `json:"adjacency"`
 	Versions  int      `json:"versions"` // one for each run, whether or not the images changed: that is private
-	// EpsilonDeclared is the ε that the runs may reach which were declared before
-	// the domain's first charge, EpsilonSpent that of the charges made. Both are
-	// null once a run was admitted later: then only the budget is promised. See ShowDomain.
+	// EpsilonDeclared is the ε of all charges that the declared runs (those admitted before the domain's first
+	// charge) may make. EpsilonSpent is the ε of the charges that were made. Both are null once a later run is
+	// admitted, since only the budget is promised then. ShowDomain fills in EpsilonSpent in that case too.
 	EpsilonDeclared *bounded `json:"epsilon_declared"`
 	EpsilonSpent    *bounded `json:"epsilon_spent"`
 	// Left is what a further run may take. Only ShowDomain sets it.
 	Left *Left `json:"left,omitempty"`
-	// Filter holds the later runs of a stored domain that has a Rényi filter.
+	// Filter is set for a stored domain whose later runs must pass a Rényi filter.
 	Filter *Filter `json:"filter,omitempty"`
 	// Overdrawn: charges counted after a restore exceed the budget.
 	Overdrawn bool            `json:"overdrawn,omitempty"`
 	Runs      []DomainRun     `json:"runs"`
 	Revisions []DomainRevised `json:"revisions"`
-	// OtherCohorts are the ids of the runs on the domain's other cohorts, which share no unit with these.
+	// OtherCohorts are the ids of the runs on the domain's other cohorts, which have no unit in common with this
+	// one.
 	OtherCohorts []string `json:"runs_of_other_cohorts,omitempty"`
 
-	filter    Filter // also where none is in force, since stored statements have it
+	filter    Filter // set even if the domain has no filter, since stored statements have it
 	inherited int    // how many of the Revisions are the first cohort's
 }
 
@@ -65,7 +66,7 @@ type Left struct {
 	Fits     float64 `json:"epsilon_that_fits"` // about what a new run can take: see domain.Balance
 }
 
-// Filter is parts of what a Rényi filter allows, from 0 to 1.
+// Filter describes a domain's Rényi filter. Its amounts are fractions of the filter's limit.
 type Filter struct {
 	Order string   `json:"order"`
 	InUse bool     `json:"in_use"` // the domain was charged: further runs pass the filter
@@ -89,7 +90,7 @@ type DomainRevised struct {
 	Reason  string  `json:"reason"`
 }
 
-// DescribeDomain says what the ledger, whose entries lead to view, has of a domain.
+// DescribeDomain describes the domain d of a ledger's view.
 func DescribeDomain(view ledger.View, d ledger.DomainView) (*Domain, error) {
 	spending, err := domain.Spend(view, d)
 	if err != nil {
@@ -163,7 +164,7 @@ func runStatus(r ledger.RunView) string {
 	return "open"
 }
 
-// Rows are what a person reads of the domain.
+// Rows adds the domain's rows to a table for people.
 func (f *Domain) Rows(t *terminal.Table) {
 	if f.Epsilon == nil {
 		t.Row("domain", "%s, of one run in test mode", f.Domain)

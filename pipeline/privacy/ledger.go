@@ -56,7 +56,7 @@ type openFacts struct {
 	Charged bool   `json:"charged"`
 }
 
-// DescribeLedger says what the ledger is whose entries lead to view.
+// DescribeLedger describes all domains and runs of a ledger's view.
 func DescribeLedger(view ledger.View) (*Ledger, error) {
 	f := &Ledger{Entries: view.Entries, Head: view.Head.String(), Domains: []*Domain{}, Runs: []ledgerRunFacts{}}
 	for _, d := range view.Domains {
@@ -113,7 +113,7 @@ func Spent(view ledger.View, run ledger.RunView) (float64, error) {
 	return epsilon, err
 }
 
-// Rows are what a person reads of the ledger.
+// Rows adds the ledger's rows to a table for people.
 func (f *Ledger) Rows(t *terminal.Table) {
 	t.Row("head", "%s", f.Head)
 	for _, d := range f.Domains {

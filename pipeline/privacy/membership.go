@@ -12,8 +12,9 @@ import (
 // Membership says what ε means for membership inference: points of the accountant's trade-off curve.
 type Membership []MembershipBound
 
-// MembershipBound is the largest probability with which any test detects a unit that is present, given
-// that of a false alarm had the same unit been absent. It does not compare different people.
+// MembershipBound bounds every test for one unit's presence. A test that wrongly says "present" with probability
+// FalsePositiveRate when the unit is absent says so with at most TruePositiveRate when it is present. Both rates
+// concern the same unit; the bound does not compare different people.
 type MembershipBound struct {
 	FalsePositiveRate float64 `json:"false_positive_rate"`
 	TruePositiveRate  float64 `json:"true_positive_rate"`
@@ -67,7 +68,8 @@ func (m Membership) String() string {
 	return strings.Join(parts, ", and ")
 }
 
-// compareMembership also tells the bounds of a statement that has none.
+// compareMembership checks a statement's bounds against the recomputed ones. A statement without bounds passes, and
+// the check shows the recomputed ones.
 func (v *Verification) compareMembership(stated, found Membership) {
 	check := Check{"best membership test", stated.String(), found.String(), true}
 	if stated == nil {

@@ -14,7 +14,8 @@ type SiteSteps struct {
 	First int      `json:"first_step"` // from 1
 	Last  int      `json:"last_step"`
 	Sites []string `json:"sites"`
-	// Trusted is h in these steps, and ShareSigmaGrid what each of their sites drew.
+	// Trusted is the number of trusted sites in these steps. ShareSigmaGrid is the standard deviation of each
+	// site's noise, in grid units.
 	Trusted        int   `json:"trusted"`
 	ShareSigmaGrid int64 `json:"share_sigma_grid"`
 }
@@ -55,8 +56,10 @@ func (s *Sites) Participation() string {
 	return strings.Join(slices.Insert(parts, 0, "The run went on without "+strings.Join(s.LeftOut, ", ")), "; ") + "."
 }
 
-// fewestShares returns the least part of the noise's variance that is left if one trusted site is not, over the
-// rosters with up to so many sites left out: min (h' − 1)/h', where a site's own share always counts.
+// fewestShares returns the fraction of the required noise variance that remains if one trusted site is dishonest.
+// With h' trusted sites that is (h' − 1)/h'. The result is the least such value over the rosters with up to leftOut
+// sites left out: 2/3 for 4 trusted sites and one left out. h' = 1 does not count, since a site then adds all of
+// the noise itself.
 func fewestShares(trusted, leftOut int) float64 {
 	least := 1.0
 	for h := trusted; h >= max(2, trusted-leftOut); h-- {

@@ -17,11 +17,11 @@ import (
 type Sites struct {
 	Names   []string `json:"names"`
 	Self    string   `json:"self"`
-	Trusted int      `json:"trusted"` // h: so many sites must add their share of the noise and keep it secret
+	Trusted int      `json:"trusted"` // h: so many sites must add their part of the noise and keep it secret
 	Code    string   `json:"agreement_code"`
 	// EpsilonAtTwo is for a person who is a unit at this site and at one other.
 	EpsilonAtTwo float64 `json:"epsilon_at_two_sites"`
-	// EpsilonOneFewer holds if one of the trusted sites is not, and EpsilonOwnShare if no other site is.
+	// EpsilonOneFewer holds if one of the trusted sites is dishonest, and EpsilonOwnShare if all other sites are.
 	EpsilonOneFewer float64 `json:"epsilon_one_trusted_fewer"`
 	EpsilonOwnShare float64 `json:"epsilon_own_share"`
 	// LeftOut are the sites without which the run went on, and Steps say who took part when. Both are empty
@@ -40,7 +40,8 @@ func Code(agreement ledger.Hash) string {
 	return strings.Join(groups, "-")
 }
 
-// DescribeSites accounts for a joint run's mechanisms under other assumptions than its own.
+// DescribeSites describes a joint run, with the ε values that hold if a person is at two sites, or if fewer sites
+// are honest than the run assumes.
 func DescribeSites(roster *ledger.Roster, mechanisms []plan.Mechanism, b ledger.Budget) (*Sites, error) {
 	return describeSitesWithout(roster, mechanisms, b, 0)
 }
@@ -51,7 +52,8 @@ func describeSitesWithout(roster *ledger.Roster, mechanisms []plan.Mechanism, b 
 	s := &Sites{Names: roster.Sites, Self: roster.Sites[roster.Self], Trusted: h, Code: Code(roster.Agreement)}
 	cases := domain.GrantedCases(mechanisms)
 	joint, scores := cases[0], cases[1:]
-	// changed is joint phases with a part of their noise, for a unit that has some tosses of the coin.
+	// changed returns the phases with their noise multiplier scaled by noise. With twoCoins, the person is sampled
+	// at two sites, and so takes part with probability 1 − (1 − q)².
 	changed := func(phases []account.Event, noise float64, twoCoins bool) []account.Event {
 		events := slices.Clone(phases)
 		for i, e := range events {
@@ -78,7 +80,7 @@ func describeSitesWithout(roster *ledger.Roster, mechanisms []plan.Mechanism, b 
 		if err != nil {
 			return nil, err
 		}
-		score := account.Event{SampleRate: 1, NoiseMultiplier: z * (1 - 1e-3), Steps: 1} // the search ends above the least
+		score := account.Event{SampleRate: 1, NoiseMultiplier: z * (1 - 1e-3), Steps: 1} // Calibrate errs upwards, so lower z
 		atTwo = append(atTwo, append(slices.Clone(joint), score), []account.Event{score, score})
 	}
 	var err error
@@ -125,7 +127,8 @@ func (s *Sites) Sentences() []string {
 	return append(all, fmt.Sprintf("The unit is a person's records at one site. For a person who is a unit at two sites, ε is at most %s. dploda cannot tell whether there is such a person.", UpTo(2, s.EpsilonAtTwo)))
 }
 
-// describeSites adds a joint run's sites, and what any run of a domain inherits from those that share their noise.
+// describeSites adds a joint run's sites to the statement. Any run, joint or not, also gets a caveat if another run
+// of its domain relied on other sites' noise, since the domain's budget then relies on that noise too.
 func (s *Statement) describeSites(view ledger.View, run ledger.RunView) (err error) {
 	if slices.ContainsFunc(view.Runs, func(r ledger.RunView) bool {
 		return r.Admit.Domain == run.Admit.Domain && r.Admit.Run != run.Admit.Run && r.Admit.Phases[0].Trusted > 1
