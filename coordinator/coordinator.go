@@ -66,7 +66,7 @@ func Open(ctx context.Context, o Options) (_ *Coordinator, err error) {
 func (c *Coordinator) enter(ctx context.Context) error {
 	for {
 		changed := c.store.Watch()
-		c.withdrawals = c.store.Withdrawals() // count first: a withdrawal that arrives during the check then counts as unchecked
+		c.withdrawals = c.store.Withdrawals() // first, so that one that comes during the check counts as unchecked
 		term, leading := c.ledger.leads()
 		if leading {
 			err := c.enterLeading(ctx, term)

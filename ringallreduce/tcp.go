@@ -60,7 +60,7 @@ type Direct struct {
 	silence  time.Duration
 	accepts  sync.WaitGroup
 	writes   sync.WaitGroup
-	arrived  chan struct{} // of capacity 1: look again
+	arrived  chan struct{} // wakes Receive and Flush; its capacity is 1
 
 	mu     sync.Mutex
 	room   sync.Cond  // signalled when a queue has room, or its connection is closed
@@ -189,7 +189,7 @@ func (d *Direct) Close() {
 	d.wake() // a Receive under way ends
 }
 
-// wakes Receive and Flush; its capacity is 1
+// wake makes a waiting Receive or Flush check its condition again.
 func (d *Direct) wake() {
 	select {
 	case d.arrived <- struct{}{}:

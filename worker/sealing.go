@@ -16,7 +16,7 @@ import (
 // in advance, and each assignment uses one up. With two, an immediate retry need not wait for a new one.
 const stock = 2
 
-// sealing holds the keys of a session. Only the session's goroutine changes them.
+// sealing holds the keys of a session. Only the session's goroutine sets these fields.
 type sealing struct {
 	asked       *seal.Key     // the key offered in the Hello; nil once a coordinator has answered
 	coordinator certs.Peer    // who answered

@@ -18,7 +18,7 @@ type memo struct {
 // answers is what the package has computed.
 var answers memo
 
-// consult is a variable for the tests of cmd/dploda alone, whose processes share their answers.
+// consult is a variable only for the tests of cmd/dploda, whose processes reuse each other's results.
 var consult = func(question string, compute func() float64) float64 { return compute() }
 
 // recall returns the result of compute, and caches it under question. The question must therefore list every value

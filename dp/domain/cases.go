@@ -8,12 +8,13 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 )
 
-// Cases are compositions, of which each unit takes part in one at most. So the worst of them is the
-// guarantee: docs/mechanism.md has the proof. A run has two if it has a plan.Mechanism that is Parallel.
-// Granted, GrantedTo and Spent compose all in sequence, which is an upper bound.
+// Cases are alternative compositions, of which each unit takes part in at most one. So the worst of them is the
+// guarantee: docs/mechanism.md has the proof. A run with a Parallel phase has two cases, one for the units that it
+// trains on and one for those that it holds out. The functions Granted, GrantedTo and Spent instead compose all
+// phases in sequence, which gives an upper bound.
 type Cases [][]account.Event
 
-// casesOf divides the mechanisms' events.
+// casesOf divides the mechanisms' events into those of training and those of the parallel phases.
 func casesOf(mechanisms []plan.Mechanism, events []account.Event) Cases {
 	var training, parallel []account.Event
 	for i, m := range mechanisms {
@@ -46,10 +47,13 @@ func SpentCases(r ledger.RunView) Cases {
 	return casesOf(charged, Spent(r))
 }
 
-// maxCases bounds the accountant's work. Stored ledgers are verified by it, so it must never fall.
+// maxCases bounds the accountant's work. It must never be lowered: fewer cases can give a larger ε, and stored
+// ledgers would then fail their verification.
 const maxCases = 16
 
-// and adds another run. Each run divides the units in its own way, so every combination can occur.
+// and composes c with another run. Each run divides the units in its own way, so every combination can occur: two
+// runs of two cases each give four. Beyond maxCases, the new run's cases are composed in sequence instead, which
+// can only overstate ε.
 func (c Cases) and(run Cases) (all Cases) {
 	if len(c)*len(run) > maxCases {
 		run = Cases{slices.Concat(run...)}

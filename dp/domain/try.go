@@ -34,7 +34,7 @@ func TryAdmit(trial *ledger.Machine, a ledger.Admit) (ledger.Admit, error) {
 	}
 	view := trial.View()
 	d, _ := view.Domain(a.Domain)
-	if view.Unused(a.Domain) && a.Unit == ledger.UnitGroup && d.Register.Unit != a.Unit { // a change from group to image would weaken the promise
+	if view.Unused(a.Domain) && a.Unit == ledger.UnitGroup && d.Register.Unit != a.Unit { // the reverse would weaken the promise
 		return a, fmt.Errorf("the run protects one %s, and data domain %q was registered for one %s. No run has used it, "+
 			"so correct it with 'dploda domain register %[2]s --epsilon %[4]g --delta %g --unit %[1]s --adjacency %[6]s'",
 			a.Unit, a.Domain, d.Register.Unit, d.Budget.Epsilon(), d.Budget.Delta(), d.Register.Adjacency)

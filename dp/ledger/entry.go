@@ -28,8 +28,8 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 )
 
-// Entry is one of Register, Revise, Attach, Admit, Plan, Charge, Send, Bind, Commit,
-// Exclude, Complete, Close, Restore and Publish.
+// Entry is one of Register, Correct, Revise, Attach, Admit, Plan, Charge, Send, Bind, Commit, Exclude, Complete,
+// Close, Restore and Publish.
 type Entry interface {
 	head() (kind byte, run RunID, prev Hash)
 	appendFields(b []byte) []byte
