@@ -40,6 +40,12 @@ func (r *Run) ReportDirect(ctx context.Context, o *Outcome, c *section.Classifie
 // Predict classifies the test images by a file in share/. It returns the classes, each of which may be for a whole
 // study, after a data set with one image for each.
 func (o *Outcome) Predict(ctx context.Context, opener task.Opener, file string) (dataset.Dataset, []int, error) {
+	studies, answers, err := o.Answers(ctx, opener, file)
+	return dataset.FirstImages(o.Test, studies), task.Classes(answers), err
+}
+
+// Answers returns the studies of the test images, and what the classifier in a file of share/ says of each.
+func (o *Outcome) Answers(ctx context.Context, opener task.Opener, file string) ([]dataset.Study, []task.Answer, error) {
 	path := o.Folder.Share(file)
 	content, err := os.ReadFile(path)
 	if err != nil {
@@ -55,5 +61,5 @@ func (o *Outcome) Predict(ctx context.Context, opener task.Opener, file string) 
 	}
 	studies := task.Studies(trained, o.Test, images)
 	answers, err := task.Ask(ctx, trained, o.Test, studies)
-	return dataset.FirstImages(o.Test, studies), task.Classes(answers), err
+	return studies, answers, err
 }

@@ -42,7 +42,7 @@ type Report struct {
 	Labels Labels `json:"labels,omitempty"`
 	// Segmentation is there where a run with masks or boxes was tested on real ones.
 	Segmentation *Segmentation `json:"segmentation,omitempty"`
-	// Curves has the direct classifier's AUC and sensitivity for each label, where the score has found them.
+	// Curves has the direct classifier's AUC and sensitivity for each label, where the score has found them or the images are public.
 	Curves *Curves `json:"curves,omitempty"`
 
 	// EndedShort lists the phases that released fewer steps than planned.

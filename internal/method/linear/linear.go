@@ -18,10 +18,12 @@ import (
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/phase/clipped"
 	"github.com/dploda/dploda/internal/phase/linearmodel"
+	"github.com/dploda/dploda/internal/phase/roc"
 	"github.com/dploda/dploda/internal/phase/sampler"
 	"github.com/dploda/dploda/internal/phase/section"
 	"github.com/dploda/dploda/internal/phase/statistics"
 	"github.com/dploda/dploda/internal/phase/statistics/pooled"
+	"github.com/dploda/dploda/internal/phase/task"
 	"github.com/dploda/dploda/internal/system/disk"
 )
 
@@ -231,5 +233,16 @@ func (p *direct) Forecast() phase.Forecast {
 }
 
 func (p *direct) Report(ctx context.Context, o *phase.Outcome) (section.Section, error) {
-	return p.run.ReportDirect(ctx, o, &section.Classifier{Name: name, Network: "linear classifier of a pre-trained encoder's features", Parameters: p.dim()})
+	c := &section.Classifier{Name: name, Network: "linear classifier of a pre-trained encoder's features", Parameters: p.dim()}
+	if o.Test == nil || len(p.run.Attributes) == 0 {
+		return p.run.ReportDirect(ctx, o, c)
+	}
+	studies, answers, err := o.Answers(ctx, p.run.Opener, section.ClassifierFile)
+	if err != nil {
+		return section.Section{}, err
+	}
+	if len(p.run.Classes) > 1 {
+		c.Test = section.NewScores(dataset.FirstImages(o.Test, studies), task.Classes(answers), p.run.Classes)
+	}
+	return section.Section{Direct: c, Curves: roc.OfStudies(p.settings.Labels, o.Test, studies, answers, config.UsualSpecificity)}, nil
 }

@@ -11,6 +11,8 @@ import (
 type Curves struct {
 	Specificity float64 `json:"specificity"` // at which the sensitivities hold
 	Rows        []Curve `json:"rows"`
+	// Exact says that the counts have no noise.
+	Exact bool `json:"exact,omitempty"`
 }
 
 // A Curve has the figures of one value. They are absent where too few units have the value, or lack it.

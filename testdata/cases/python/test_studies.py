@@ -63,6 +63,11 @@ def path(name):
     return pathlib.Path(name)
 
 
+def write_table(name, rows):
+    with path(name).open("w", newline="") as table:
+        csv.writer(table).writerows(rows)
+
+
 def run(data, units, *flags):
     """ε is large, so that few units teach the classifier."""
     dploda("init", data, "--name", "studies", "--nominal-size", units, "--epsilon", 200, *flags)
@@ -132,11 +137,27 @@ def test_a_direct_run_takes_several_labels_and_bins(encoder):
     for i in range(120):
         nifti(f"owner/{i}.nii.gz", 255 * volume(i % 2), "u1")
         rows.append([f"{i}.nii.gz", ["normal", "bleed"][i % 2], 30 + 40 * (i % 2) + i % 9])
-    csv.writer(path("owner/labels.csv").open("w")).writerows(rows)
+    write_table("owner/labels.csv", rows)
     nifti("recipient/ill.nii.gz", 255 * volume(1), "u1")
     run("owner", 120, "--method", "direct", "--encoder", encoder, "--label", "finding", "--label", "age", "--bins", "age=50")
     row = answers("recipient", encoder)["ill.nii.gz"]
     assert row["finding"] == "bleed" and "50" in row["age"] and not row["age"].startswith("<"), row
+    exact = json.loads(dploda("accuracy", "run.yaml", "--run", "run", "--json"))
+    assert {curve["label"] for curve in exact["curves"]["rows"]} == {"finding", "age"}
+    assert sum(c["images"] for c in exact["classes"]) <= 120, "it counts slices, and not volumes"
+
+
+def test_binned_numbers_alone_on_public_volumes(encoder):
+    rows = [["file", "age"]]
+    for i in range(80):
+        name = f"{'test' if i >= 60 else 'train'}/{i}.nii.gz"
+        nifti(f"data/{name}", 255 * volume(i % 2), "u1")
+        rows.append([name, 30 + 40 * (i % 2) + i % 9])
+    write_table("data/labels.csv", rows)
+    dploda("init", "data", "--public", "--epsilon", 200, "--method", "direct", "--encoder", encoder, "--label", "age", "--bins", "age=50,75")
+    dploda("run", "run.yaml", "--out", "run")
+    curves = json.loads(pathlib.Path("run/share/report.json").read_text())["curves"]["rows"]
+    assert curves[0]["with"] == 10 and curves[0]["auc"]["value"] > 0.9, curves
 
 
 def test_an_array_of_volumes(encoder):
@@ -164,7 +185,7 @@ def brains(form):
                 nifti(f"data/BRATS_{i:03}/BRATS_{i:03}_{name}.nii.gz", sequences[k])
             elif form == "nnunet":
                 nifti(f"data/imagesTr/BRATS_{i:03}_{k:04}.nii.gz", sequences[k])
-    csv.writer(path("data/grades.csv").open("w")).writerows(rows)
+    write_table("data/grades.csv", rows)
 
 
 @pytest.mark.parametrize(("form", "names"), [("brats", "flair,t1,t2"), ("nnunet", "0000,0001,0002"), ("4d", "0,1,2")])
@@ -214,8 +235,7 @@ def test_slides_are_refused_and_the_example_tiles_them(encoder):
         subprocess.run([sys.executable, EXAMPLES / "slides.py", source, out, "--size", "32", "--scanned-at", "1"], check=True)
 
     rows = slides("slides", 48)
-    with path("slides/slides.csv").open("w") as table:
-        csv.writer(table).writerows([["slide_id", "case_id", "label"], *rows])
+    write_table("slides/slides.csv", [["slide_id", "case_id", "label"], *rows])
     said = refusal("init", "slides", "--nominal-size", 24, "--unit-column", "case_id")
     assert "whole slide" in said and "examples/slides.py" in said, said
 

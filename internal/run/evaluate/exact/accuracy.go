@@ -122,26 +122,11 @@ func Measure(ctx context.Context, spec *config.RunSpec, opts Options, obs watch.
 
 // curves returns the exact AUC and sensitivity of a direct run's answers.
 func (r *finished) curves(images dataset.Dataset, studies []dataset.Study, answers []task.Answer) *results.Curves {
-	var probabilities [][][]float32
-	var truth []attributes.Row
-	further := dataset.AttributesOf(images)
-	for i, study := range studies {
-		first := int(study.Images[0])
-		var row attributes.Row
-		if len(r.Classes) > 1 {
-			row = attributes.Row{int16(images.Label(first))}
-		}
-		if len(r.Attributes) > 0 {
-			row = append(row, further(first)...)
-		}
-		truth = append(truth, row)
-		probabilities = append(probabilities, answers[i].Probabilities)
-	}
 	specificity := config.UsualSpecificity
 	if r.ScoresCurves() {
 		specificity = r.Spec.Score.Specificity
 	}
-	return roc.Exact(linearmodel.LabelsOf(&r.Run), probabilities, truth, specificity)
+	return roc.OfStudies(linearmodel.LabelsOf(&r.Run), images, studies, answers, specificity)
 }
 
 // imagesToTest prefers real images that the run did not train on.
