@@ -68,6 +68,10 @@ func (d *draft) chooseDirect() error {
 	const batch, steps = 2048, 200
 	switch {
 	case len(d.classes()) < 2 && d.found.Attributes == nil || !d.guided():
+		// The labels may be in a table that the owner has yet to name.
+		if err := d.askOfLayout(); err != nil {
+			return err
+		}
 		return terminal.Usage(terminal.Public(errors.New("--method direct needs labels, with at most 500 classes")))
 	case d.found.Attributes != nil && !d.mayUseEncoder():
 		return terminal.Usage(terminal.Public(errors.New("--method direct needs the pre-trained encoder for several labels or binned numbers: leave out --encoder none")))
