@@ -74,7 +74,9 @@ func (s *session) receive(p *wire.Part) error {
 				return s.haveAll(parameters, true)
 			}
 		}
-		s.received, s.digest, s.have = make([]byte, 0, p.Total), sha256.New(), 0 // the signature vouches for Total
+		s.received = make([]byte, 0, p.Total) // the signature vouches for Total
+		s.digest = sha256.New()
+		s.have = 0
 	}
 	if p.Offset != s.have || p.Total != s.part.Total {
 		return s.acknowledge()
