@@ -91,7 +91,7 @@ def private_job(c: Cluster) -> None:
     drawn = run_locally(c, 2)
     c.run(f"dploda sample --run {drawn} --n 1500 --out drawn && mkdir pictures && cp -r drawn/images/{{ring,square}} pictures/")
     c.follow("tar -C pictures")
-    flags = "--nominal-size 300 --protect image --size 16 --encoder none"
+    flags = "--nominal-size 300 --size 16 --encoder none"
     c.follow("helm install first", "--nominal-size 5000", flags)
     assert "is complete" in c.follow("kubectl -n dploda logs -f")
     c.follow("kubectl -n dploda exec dploda-operator-0 -- share first")

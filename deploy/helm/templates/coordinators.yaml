@@ -68,6 +68,14 @@ spec:
             - {name: config, mountPath: /config, readOnly: true}
             - {name: identities, mountPath: /identities, readOnly: true}
             - {name: identity, mountPath: /identity}
+        # A withdrawal needs both the tags in the state folder and an operator's identity.
+        - name: operator-identity
+          image: {{ .Values.identityImage }}
+          command: [sh, -ec, umask 077; cp -f /secret/* /operator/]
+          {{- include "dploda.small" . | nindent 10 }}
+          volumeMounts:
+            - {name: operator-secret, mountPath: /secret, readOnly: true}
+            - {name: operator, mountPath: /operator}
       containers:
         - name: coordinator
           {{- include "dploda.image" (dict "image" .Values.image "Values" .Values) | nindent 10 }}
@@ -105,6 +113,7 @@ spec:
           resources: {{ toJson .Values.coordinators.resources }}
           volumeMounts:
             - {name: identity, mountPath: /identity, readOnly: true}
+            - {name: operator, mountPath: /operator, readOnly: true}
             - {name: state, mountPath: /var/lib/dploda}
             - {name: data, mountPath: /data, readOnly: true}
             - {name: tmp, mountPath: /tmp}
@@ -112,6 +121,10 @@ spec:
       volumes:
         - name: config
           configMap: {name: dploda}
+        - name: operator-secret
+          secret: {secretName: dploda-operator, defaultMode: 0440}
+        - name: operator
+          emptyDir: {medium: Memory, sizeLimit: 1Mi}
         # The identities of all coordinators are for the init container alone.
         - name: identities
           projected:

@@ -5,6 +5,11 @@
 {{- if not $operator }}
 {{- fail "this namespace has no set dploda-operator: install deploy/helm first, and give helm template --dry-run=server" }}
 {{- end }}
+{{- $values := toJson .Values | sha256sum }}
+{{- $earlier := lookup "batch/v1" "Job" .Release.Namespace .Release.Name }}
+{{- if ne $values (dig "metadata" "annotations" "dploda/values" $values $earlier) }}
+{{- fail "a Job cannot be changed: uninstall this release and install it again, under a new name if its job was submitted" }}
+{{- end }}
 
 {{- /* The operator's pod with another command, without its sidecars, and without the right to write the images. */}}
 {{- $pod := $operator.spec.template }}
@@ -25,13 +30,14 @@ kind: Job
 metadata:
   name: {{ .Release.Name }}
   labels: {app.kubernetes.io/name: dploda, app.kubernetes.io/component: job}
+  annotations: {dploda/values: {{ quote $values }}}
 spec:
   backoffLimit: 3
   podFailurePolicy:
     rules:
       - action: Ignore # an eviction ends only the following
         onPodConditions: [{type: DisruptionTarget, status: "True"}]
-      - action: FailJob # wrong flags, or a wrong config
+      - action: FailJob # wrong flags, a wrong config, or a refusal
         onExitCodes: {operator: In, values: [2]}
   template:
     {{- toYaml $pod | nindent 4 }}
