@@ -109,7 +109,7 @@ var unreachable = []struct{ commands, holders, flags, why string }{
 	{".*", "replica.vet|runner.makeIdentity", "init|join|from-run", "only a cluster's coordinator gets there"},
 	{"status|wait|replicas remove|sample|retrain|submit", "|api.Actions", "state", "it says how to start the coordinator that the line is about"},
 	{"run|submit|domain register|sites (approve|allow)|cluster invite|version", "cluster.Served|main.machineFolder|statedir.Dir", "dir|state", "they only look whether there is a ledger"},
-	{"submit", "statedir.remedy|coordinator.notLocked", "state", "it has no ledger of its own, and passes over one that it cannot read"},
+	{"submit", "statedir.remedy|coordinator.(notLocked|Error)", "state", "it has no ledger of its own, and passes over one that it cannot read"},
 	{"inspect|submit", "ledger.errBeforeDomains", "state", "no release wrote such a ledger"},
 	{"inspect|sites approve", "teacher.Open", "base", "they open no sampling chain"},
 }

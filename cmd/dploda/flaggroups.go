@@ -15,6 +15,7 @@ var usualFlags = map[string]string{
 	"dploda init":          "nominal-size protect epsilon size hours out unit-folder table",
 	"dploda run":           "data out workers dry-run",
 	"dploda sample":        "run out n classes seed format",
+	"dploda classify":      "run adapt save test answer-for window leave-out json",
 	"dploda retrain":       "run out n epochs",
 	"dploda compare":       "sweep seeds data out dry-run",
 	"dploda steer":         "run data out images",

@@ -16,7 +16,7 @@ func TestWaitNeverStepsBackAndSaysWhatHoldsAJobUp(t *testing.T) {
 		out.Reset()
 		p.Job, p.Name = j.Job, "n"
 		for range times {
-			f.see(j, api.Status{Leader: leader, Replica: "c1", Job: &p, Workers: []api.Worker{{State: api.WorkerReady}}})
+			f.see(j, api.Status{Leader: leader, Replica: "c1", Replicas: []api.Replica{{Name: "c1", Role: api.Follows}}, Job: &p, Workers: []api.Worker{{State: api.WorkerReady}}})
 		}
 		return out.String()
 	}

@@ -20,8 +20,8 @@ type Score struct {
 	// Parallel composes the score in parallel with training: it gets nearly all of privacy.epsilon, and takes none from
 	// the other phases. Under replace-one, and on the test images of groups, it is composed in sequence all the same.
 	Parallel bool `yaml:"parallel"`
-	// Specificity, unless it is 0, makes the score also find the AUC of a direct classifier of the encoder's features, and
-	// its sensitivity at this specificity, for each label. It takes no more ε, and the accuracies get more noise.
+	// Specificity makes the score also find the AUC of a direct classifier of the encoder's features, and its sensitivity at
+	// this specificity, for each label. With 0 it finds neither. It takes no more ε, and the accuracies get more noise.
 	Specificity float64 `yaml:"specificity"`
 }
 

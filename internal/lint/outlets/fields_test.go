@@ -610,6 +610,7 @@ var fields = map[string]map[string]string{
 	"internal/phase/section.Curves": {
 		"Specificity float64": setting,
 		"Rows []Curve":        "a section.Curve each",
+		"Exact bool":          "whether the images are declared public",
 	},
 	"internal/phase/section.Curve": {
 		"Label string":        setting,

@@ -50,11 +50,13 @@ func TestARunListsOnlyItsOwnFilesAndRecordsTheList(t *testing.T) {
 	}
 	store, err := coordinator.OpenStore(o.State, nil)
 	must(t, err)
-	if text, err := finish(ledgerHolder{store: store}); err == nil || !strings.Contains(text, "extra: "+strings.Join(foreign, ", ")+"\n") || !strings.Contains(text, "as the ledger has it") {
+	if text, err := finish(ledgerHolder{store: store}); err != nil || !strings.Contains(text, "as the ledger has it") {
 		t.Error(text, err)
 	}
 	for _, name := range foreign {
-		must(t, os.Remove(filepath.Join(share, name)))
+		if disk.Exists(share, name) || !disk.Exists(o.Out, "private", "set-aside", name) {
+			t.Errorf("%s was not set aside", name)
+		}
 	}
 
 	o.State = filepath.Join(t.TempDir(), "elsewhere")

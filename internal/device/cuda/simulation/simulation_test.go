@@ -65,7 +65,8 @@ func TestJoinedGPUsCanWhatOneCan(t *testing.T) {
 	list := must(b.Forward())
 	has := func(v any, name string) bool { return reflect.ValueOf(v).MethodByName(name).IsValid() }
 	for method := range reflect.TypeOf(gpu).Methods() {
-		if !has(joined, method.Name) {
+		// The self-check asks each card by itself for OnTwoBlocks.
+		if !has(joined, method.Name) && method.Name != "OnTwoBlocks" {
 			t.Errorf("joined GPUs lack %s", method.Name)
 		}
 	}

@@ -18,7 +18,8 @@ func TestEveryPhaseHasAStage(t *testing.T) {
 		}
 	}
 	phases := map[string]bool{}
-	for _, s := range append(planStages(&all), planStages(&config.RunSpec{})...) {
+	generator := config.RunSpec{Data: all.Data} // a direct run has no phase for labels
+	for _, s := range append(planStages(&all), planStages(&generator)...) {
 		phases[s.phase] = true
 	}
 	if delete(phases, ""); len(phases) < len(method.All)-2 { // the mixtures share a stage
