@@ -140,7 +140,7 @@ func shade(v, low, high float64) uint8 {
 	case v >= high:
 		return 255
 	}
-	return uint8((v-low)*255/(high-low) + 0.5)
+	return uint8(float64((v-low)*255/(high-low)) + 0.5) // the conversion forbids a fused multiply-add
 }
 
 // The values of Transform.Background.

@@ -20,7 +20,7 @@ def replacing(sigma: float, weights: np.ndarray, spacing: float) -> pld.PrivacyL
     """dp_accounting has no mixtures on both sides, so this gives it the two densities on a grid."""
     y = np.arange(-len(weights) - 12 * sigma, len(weights) + 12 * sigma, sigma / 2000)
     sides = [sum(w * stats.norm.pdf(y, sign * i, sigma) for i, w in enumerate(weights)) for sign in (-1, 1)]
-    lower, upper = (dict(enumerate(np.log(side / side.sum()))) for side in sides)
+    lower, upper = (dict(enumerate(np.log(side / np.sum(side)))) for side in sides)
     # This constructor rounds every loss up, so it needs a far finer spacing.
     return pld.from_two_probability_mass_functions(lower, upper, value_discretization_interval=spacing / 100)
 

@@ -136,7 +136,7 @@ def test_a_direct_run_takes_several_labels_and_bins(encoder):
     rows = [["file", "finding", "age"]]
     for i in range(120):
         nifti(f"owner/{i}.nii.gz", 255 * volume(i % 2), "u1")
-        rows.append([f"{i}.nii.gz", ["normal", "bleed"][i % 2], 30 + 40 * (i % 2) + i % 9])
+        rows.append([f"{i}.nii.gz", ["normal", "bleed"][i % 2], str(30 + 40 * (i % 2) + i % 9)])
     write_table("owner/labels.csv", rows)
     nifti("recipient/ill.nii.gz", 255 * volume(1), "u1")
     run("owner", 120, "--method", "direct", "--encoder", encoder, "--label", "finding", "--label", "age", "--bins", "age=50")
@@ -152,7 +152,7 @@ def test_binned_numbers_alone_on_public_volumes(encoder):
     for i in range(80):
         name = f"{'test' if i >= 60 else 'train'}/{i}.nii.gz"
         nifti(f"data/{name}", 255 * volume(i % 2), "u1")
-        rows.append([name, 30 + 40 * (i % 2) + i % 9])
+        rows.append([name, str(30 + 40 * (i % 2) + i % 9)])
     write_table("data/labels.csv", rows)
     dploda("init", "data", "--public", "--epsilon", 200, "--method", "direct", "--encoder", encoder, "--label", "age", "--bins", "age=50,75")
     dploda("run", "run.yaml", "--out", "run")
