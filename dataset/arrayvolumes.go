@@ -35,7 +35,7 @@ func (a *npy) volumes(most int64, declared codec.Slices) (*labelled, error) {
 	shape := a.volumeShape()
 	switch n := a.Count(); {
 	case shape == nil || a.Kind == 'U' || a.Kind == 'S':
-		return nil, problem.ArrayShape.Errorf("has the shape %v, and slices are declared: volumes are numbers of the shape [n, depth, height, width]", a.Shape)
+		return nil, problem.ArrayShape.Errorf("has the shape %v, but slices are to be read, as after 'dploda init --slices': volumes are numbers of the shape [n, depth, height, width]", a.Shape)
 	case a.Fortran:
 		return nil, problem.ArrayShape.New("has volumes in Fortran order; save numpy.ascontiguousarray of it")
 	case n == 0:
