@@ -151,7 +151,13 @@ func TestChart(t *testing.T) {
 	}
 	coordinators := got.set(t, "dploda-coordinator").Spec
 	pod := coordinators.Template.Spec
-	if *coordinators.Replicas != 5 || pod.Affinity != nil || len(pod.Volumes[1].Projected.Sources) != 5 || !slices.Contains(pod.Containers[0].Args, "--log-format=json") {
+	identities := 0
+	for _, volume := range pod.Volumes {
+		if volume.Projected != nil {
+			identities += len(volume.Projected.Sources)
+		}
+	}
+	if *coordinators.Replicas != 5 || pod.Affinity != nil || identities != 5 || !slices.Contains(pod.Containers[0].Args, "--log-format=json") {
 		t.Errorf("five coordinators are %+v", coordinators)
 	}
 	for word, values := range map[string]map[string]any{
